@@ -78,11 +78,23 @@ std::optional<AwaitedData> awaited_of(const MonitoredPrimary& p) {
                      .newest_keys = wait.lack.newest_keys};
 }
 
+// The advice changes as nodes return, so it is not part of +strict-wait, which stays in the server log.
+std::string missing_with_advice(const MonitoredPrimary& p) {
+  const std::string& missing = p.strict->missing;
+  const std::optional<StrictInfo>& info = p.node->info.strict;
+  if (missing.empty() || (info && !p.node->s_down && info->serves())) return missing;
+  // A sentinel without the record cannot count the voters, but offers ACCEPT-LOSS if they cannot rebuild it.
+  const auto& record = p.strict->record;
+  const bool lacks_voters =
+      record ? reachable_voters(p, *record) < fences_needed(record->voters.size()) : missing.contains("ACCEPT-LOSS");
+  return lacks_voters ? missing + ". " + advice_without_voters(p) : missing;
+}
+
 std::optional<StrictView> strict_view_of(const MonitoredPrimary& p) {
   if (!p.speaks_strict()) return std::nullopt;
   const std::optional<StrictInfo>& info = p.node->info.strict;
   StrictView view{.state = info && !p.node->s_down ? std::string(name_of(info->state)) : std::string(),
-                  .missing = p.strict->missing};
+                  .missing = missing_with_advice(p)};
   if (!p.is_strict()) return view;
   const GroupRecord& record = *p.strict->record;
   view.epoch = record.epoch;
@@ -94,11 +106,6 @@ std::optional<StrictView> strict_view_of(const MonitoredPrimary& p) {
   view.keepers = record.keepers.size();
   view.keepers_up = live_keepers(p, record);
   view.is_keeper = record.has_keeper(p.strict->keeper);
-  // The advice changes as nodes return, so it is not part of +strict-wait, which stays in the server log.
-  const bool primary_serves = info && !p.node->s_down && info->serves();
-  if (!view.missing.empty() && !primary_serves && view.voters_up < view.voters_needed) {
-    view.missing += ". " + advice_without_voters(p);
-  }
   return view;
 }
 

@@ -32,9 +32,10 @@ def status_of(member: Member) -> str:
     return subprocess.run(argv, capture_output=True, text=True, timeout=patience(20), check=False).stdout
 
 
-def test_the_status_names_the_node_with_the_newest_data(space: Workspace) -> None:
+@pytest.mark.parametrize("regenerate", [False, True], ids=["kept-configs", "regenerated-configs"])
+def test_the_status_names_the_node_with_the_newest_data(space: Workspace, regenerate: bool) -> None:
     group = EverysecGroup(space)
-    group.regenerate = False
+    group.regenerate = regenerate
     primary = group.start()
     wiped, newest = sorted(set(group.members) - {primary}, key=lambda member: member.node.port)
     for key in ("early-key", "late-key"):
@@ -50,7 +51,8 @@ def test_the_status_names_the_node_with_the_newest_data(space: Workspace) -> Non
     command = f"SENTINEL FAILOVER {NAME} TO 127.0.0.1 {newest.node.port} ACCEPT-LOSS"
     poll(lambda: command in (text := status_of(newest)) and all(f"\n127.0.0.1:{m.node.port} " in text for m in group.members),
          30, "the status lists all nodes and names the newest", 0.2)
-    poll(lambda: command in newest.sentinel.cli("SENTINEL", "FAILOVER", NAME), 20, "a refused failover names it too", 0.2)
+    if not regenerate:
+        poll(lambda: command in newest.sentinel.cli("SENTINEL", "FAILOVER", NAME), 20, "a refused failover names it too", 0.2)
 
     def promoted() -> bool:
         newest.sentinel.cli(*command.split())
