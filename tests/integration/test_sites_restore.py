@@ -274,3 +274,19 @@ def test_a_stale_site_keeps_the_writes_that_it_accepted_before_a_restart(space: 
             sites.wait_state("diverged")
         assert virginia("MGET", "unshared", "deleted") == ["1", "1"]
         assert paris("MGET", "unshared", "deleted") == [None, None]
+
+
+def test_a_site_that_has_lost_its_files_gives_no_backup_until_it_has_synced(space: Workspace) -> None:
+    backup = space.folder / "backup.rdb"
+    with Sites(space, AOF) as sites:
+        paris, virginia = sites.start()
+        assert "finished with success" in virginia.primary.cli("--rdb", backup)
+        paris("SET", "shared-key", 1)
+        sites.wait_settled()
+        with sites.partition(virginia):
+            virginia.kill(lose_files=True)
+            virginia.start()
+            assert "LOADING This site has no data" in virginia.primary.cli("--rdb", backup)
+        sites.wait_settled()
+        assert "finished with success" in virginia.primary.cli("--rdb", backup)
+        assert b"shared-key" in backup.read_bytes()
