@@ -233,10 +233,6 @@ void HashObject::note_long_element() {
   if (auto* fields = std::get_if<FlatTable>(&form_)) fields->mark();
 }
 
-void HashObject::convert_for(std::string_view text, const EncodingLimits& limits) {
-  if (text.size() > limits.hash_value_bytes) note_long_element();
-}
-
 void HashObject::expect_fields(uint64_t count, const EncodingLimits& limits) {
   if (count > limits.hash_entries && large() == nullptr) form_ = to_table();
 }

@@ -114,8 +114,6 @@ class HashObject final : public Object {
   bool erase(std::string_view field);
   // Sets the expiry of a present field. kNoExpiry removes it.
   void set_expiry(std::string_view field, int64_t expires_ms);
-  // Leaves the listpack form if a field or value of this size requires it.
-  void convert_for(std::string_view text, const EncodingLimits& limits);
   // Changes to a table if this many fields require one, so that they do not pass through the smaller forms.
   void expect_fields(uint64_t count, const EncodingLimits& limits);
 

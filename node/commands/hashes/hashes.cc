@@ -79,8 +79,6 @@ void hsetnx(Call& call) {
   const EncodingLimits& limits = call.node.config().encodings;
   const std::string_view key = call.args[1], field = call.args[2];
   const auto edited = edit_hash(call, key, {}, IfAbsent::create, [&](HashObject& hash) -> size_t {
-    hash.convert_for(field, limits);
-    hash.convert_for(call.args[3], limits);
     if (hash.contains(field, call.keys.hidden_before_ms())) return 0;
     if (call.cells != nullptr) call.cells->put(key, {CellType::hash, field});
     hash.set(field, call.args[3], limits);

@@ -25,6 +25,15 @@ TEST_F(Hashes, AreWrittenAndRead) {
   EXPECT_EQ(run("EXISTS h"), ":0|");
 }
 
+TEST_F(Hashes, HsetnxChangesTheEncodingOnlyIfItSetsTheField) {
+  const std::string value(65, 'x');
+  run("HSET h a 1");
+  EXPECT_EQ(run("HSETNX h a " + value), ":0|");
+  EXPECT_EQ(run("OBJECT ENCODING h"), "$8|listpack|");
+  EXPECT_EQ(run("HSETNX h b " + value), ":1|");
+  EXPECT_EQ(run("OBJECT ENCODING h"), "$9|hashtable|");
+}
+
 TEST_F(Hashes, RefuseOtherTypesAndBadNumbers) {
   run("SET s x");
   EXPECT_EQ(run("HSET s a 1"), "-WRONGTYPE Operation against a key holding the wrong kind of value|");
