@@ -53,6 +53,10 @@ def run(group, fault, seconds):
     group.wait_whole()
     with group.primary().client(30) as client:
         client.flushall()
+        # After a partition, a link looks up but carries nothing until TCP retransmits, which can take seconds.
+        replicas = len(group.nodes) - 1
+        poll(lambda: client.wait(replicas, 500) == replicas, 90, "all replicas acknowledge")
+    group.wait_whole()
     clients = group.clients()
     readers = group.readers()
     try:
