@@ -51,7 +51,8 @@ def test_bgsave_cancel(space: Workspace) -> None:
         assert node.info("persistence")["aof_rewrite_in_progress"]
 
 
-def test_config_set_io_threads_applies_to_new_connections(space: Workspace) -> None:
+def test_config_set_io_threads_applies_to_new_connections(space: Workspace, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("HOLDFAST_IO_THREADS", raising=False)
     node = space.node("node", CONF + "maxclients 100\n")
     with node.client() as admin, contextlib.ExitStack() as ends:
         clients: list[PlainClient] = []
