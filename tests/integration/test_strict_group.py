@@ -53,6 +53,14 @@ def test_a_new_group_begins_and_replaces_its_primary(space):
         assert client.get("key") == "2"
 
 
+def test_nodes_without_config_and_client_form_a_group_and_fail_over(space: Workspace) -> None:
+    group = Group(space, node_conf=CONF + 'rename-command CONFIG ""\nrename-command CLIENT ""\n')
+    first = group.primary
+    wait_on(first, 3)
+    first.kill()
+    wait_on(group.wait_new_primary(first, 60), 2)
+
+
 def test_hosts_are_restarted_in_turn_while_clients_write(space):
     """As an upgrade does it, with the default of shutdown-timeout: the primary hands over before it ends."""
     group = Group(space, node_conf='appendonly yes\nrepl-diskless-sync-delay 0\n', strict=True)

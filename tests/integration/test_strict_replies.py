@@ -49,6 +49,18 @@ def test_a_replaced_primary_acknowledges_no_write_that_changes_nothing(space, co
         ask(old, "DEL", "session")
 
 
+def test_an_aborted_transaction_does_not_wait_for_the_voters(space: Workspace) -> None:
+    """A sentinel needs this reply, so that it can repeat its transaction without the disabled command."""
+    group = Group(space, conf=CONF + 'rename-command CONFIG ""\n')
+    primary = serving(group)
+    for replica in group.nodes[1:]:
+        replica.pause()
+    with pytest.raises(UNANSWERED):
+        ask(primary, "SET", "key", "2")
+    with primary.client() as client, pytest.raises(redis.exceptions.ResponseError, match="unknown command"):
+        client.pipeline().config_rewrite().execute()
+
+
 def test_wait_counts_no_replica_of_a_minority(space):
     group = Group(space, 5)
     old = serving(group)

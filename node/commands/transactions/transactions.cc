@@ -56,7 +56,12 @@ void exec(Call& call) {
   const bool stale = transaction.stale() || WatchTable::expired_since_watch(transaction, call.keys);
   std::vector<OwnedCommand> commands = transaction.take();
   call.node.watches().unwatch(transaction);
-  if (refused) return call.reply.error("EXECABORT Transaction discarded because of previous errors.");
+  if (refused) {
+    // A fenced node commits nothing, so a sentinel would never learn that it must repeat its transaction without a
+    // disabled command such as CONFIG. This error shows no data, and need not wait.
+    call.reply_dependence = 0;
+    return call.reply.error("EXECABORT Transaction discarded because of previous errors.");
+  }
   if (stale) return call.reply.null_array();
   call.no_propagation();  // the queued commands propagate themselves
   run_queued(call, commands);
