@@ -291,7 +291,10 @@ bool Admission::needs_data(const Request& request) const {
 
 // Queued commands take memory too, whatever they do; the commands that end MULTI stay allowed.
 bool Admission::needs_memory(const Request& request, bool in_multi) {
-  return (request.flags & command::kDenyOom) != 0 || (in_multi && !request.command.spec->has(command::kNeverQueued));
+  if ((request.flags & command::kDenyOom) != 0) return true;
+  if (!in_multi || request.spec().has(command::kNeverQueued)) return false;
+  // Sentinels change a role in a transaction, so they could otherwise never demote a second primary that is full.
+  return !request.spec().has(command::kAdmin) || !is_sentinel(request.session);
 }
 
 bool Admission::paused(const Request& request) const {

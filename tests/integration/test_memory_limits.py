@@ -185,6 +185,15 @@ def test_a_large_aof_buffer_evicts_nothing(space: Workspace, size: int) -> None:
         assert client.pipeline(transaction=False).eval(write, 0, 300, "b" * size).dbsize().execute() == [None, 1]
 
 
+def test_a_sentinel_can_demote_a_full_primary(space: Workspace) -> None:
+    node, successor = space.node("node", CONF + "maxmemory 1\n"), space.node("successor", CONF)
+    with node.client(client_name="sentinel-0123abcd-cmd") as sentinel:
+        with pytest.raises(redis.ResponseError, match="maxmemory"):
+            sentinel.pipeline().get("key").execute()
+        sentinel.pipeline().slaveof("127.0.0.1", successor.port).config_rewrite().client_kill_filter(_type="normal").execute()
+        assert sentinel.info("replication")["role"] == "slave"
+
+
 def test_used_memory_is_exact_between_two_requests(space):
     """No refresh in between: what a command allocates shows in the next INFO."""
     node = space.node("node", CONF)
