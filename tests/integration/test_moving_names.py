@@ -29,7 +29,9 @@ class Names:
             (space.folder / name).write_text(text)
 
     def set(self, name, *addresses):
-        (self.space.folder / "hosts").write_text("".join(f"{address} {name}\n" for address in addresses))  # in place
+        # The file is mounted, so it must change in place. A lookup that found it truncated would ask the silent name server.
+        with open(self.space.folder / "hosts", "r+") as file:
+            file.write("".join(f"{address} {name}\n" for address in addresses).ljust(512, "\n"))
 
     def wait_asked(self):
         self.server.recv(512)
