@@ -271,7 +271,8 @@ def cut_off_the_primary_again_and_again(group, clients):
 @fault()
 def order_a_failover(group, clients):
     with random.choice(group.sentinels).client(10) as sentinel:
-        sentinel.execute_command("SENTINEL", "FAILOVER", "g")
+        # Just after another failover, a sentinel replies NOGOODSLAVE until it has read the nodes' INFO again.
+        poll(lambda: sentinel.execute_command("SENTINEL", "FAILOVER", "g"), 5, "the sentinel accepts the failover")
     yield
 
 
