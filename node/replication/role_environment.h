@@ -82,6 +82,7 @@ class RoleHost {
   // The node is now a confirmed primary. `complete`: it has every write that its site has sent to other sites.
   virtual void start_site(bool /*complete*/) {}
   virtual void stop_site() {}  // The role is about to change, or the node is about to be fenced.
+  virtual bool awaits_site_sync() const { return false; }  // The node has a site-name, but no site state yet.
   struct AofProgress {
     AofOffset appended{}, synced{};
     bool has_base = true;  // A restart would find the whole dataset.

@@ -474,10 +474,13 @@ std::optional<ProtocolReply> RoleMachine::psync(const Requester& replica, std::s
     return recovery_.psync(replica.connection, replica.address, membership_.peer(replica.connection), argv[1],
                            parse_int64(argv[2]).value_or(0) - 1);
   }
-  // A strict-mode member that has lost its files would otherwise give `redis-cli --rdb` a valid but empty backup.
-  if (unconfirmed_ && argv.size() == 1 && !env_.host.has_data()) {
-    return ProtocolReply::error(
-        "LOADING This node has no data, and the sentinels have not confirmed it as the primary");
+  // A node that has lost its files would otherwise give `redis-cli --rdb` a valid but empty backup. That tool sends
+  // SYNC. Replicas send PSYNC, which must work before the data has returned.
+  const bool may_get_data = unconfirmed_ || env_.host.awaits_site_sync();
+  if (argv.size() == 1 && may_get_data && !env_.host.has_data()) {
+    return ProtocolReply::error(std::string("LOADING This node has no data, and ") +
+                                (unconfirmed_ ? "the sentinels have not confirmed it as the primary"
+                                              : "its site has not synced with its peers yet"));
   }
   if (argv.size() > 3 && iequals(argv[3], "failover") && !replica.attached) {
     if (auto taken = take_over(argv[1], argv[2]); !taken) return ProtocolReply::error(taken.error().text);

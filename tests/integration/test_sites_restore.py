@@ -286,7 +286,7 @@ def test_a_site_that_has_lost_its_files_gives_no_backup_until_it_has_synced(spac
         with sites.partition(virginia):
             virginia.kill(lose_files=True)
             virginia.start()
-            assert "LOADING This site has no data" in virginia.primary.cli("--rdb", backup)
+            assert "LOADING This node has no data, and its site" in virginia.primary.cli("--rdb", backup)
         sites.wait_settled()
         assert "finished with success" in virginia.primary.cli("--rdb", backup)
         assert b"shared-key" in backup.read_bytes()

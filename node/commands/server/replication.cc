@@ -157,22 +157,6 @@ void replconf(Call& call) { send(call, call.node.replication().replconf(call.ses
 
 void psync(Call& call) { send(call, call.node.replication().psync(call.session, call.args)); }
 
-bool is_empty_site_without_state(Node& node) {
-  if (!node.site().configured || node.site().has_state) return false;
-  for (int db = 0; db < node.keys().database_count(); ++db) {
-    if (node.keys().key_count(db) > 0) return false;
-  }
-  return true;
-}
-
-// A site that has lost its files would otherwise give `redis-cli --rdb` a valid but empty backup. Its own replicas use
-// PSYNC, which must work before the site has synced.
-void sync_command(Call& call) {
-  if (is_empty_site_without_state(call.node))
-    return call.reply.error("LOADING This site has no data, and has not synced with its peers yet");
-  psync(call);
-}
-
 using namespace command;  // flags
 
 constexpr CommandRow kReplicationRows[] = {
@@ -214,7 +198,7 @@ constexpr CommandRow kReplicationRows[] = {
       .flags = kAdmin | kNoScript | kNoAsyncLoading | kNoMulti | kWhileRecovering,
       .group = "server",
       .since = "1.0.0"},
-     sync_command},
+     psync},
     {{.name = "wait",
       .arity = 3,
       .flags = kNoScript,

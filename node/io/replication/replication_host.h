@@ -91,6 +91,7 @@ class ReplicationHostDriver final : public ReplicationHost {
   void identity_changed(const Replication::SavedPosition& position) override;
   void start_site(bool complete) override;
   void stop_site() override;
+  bool awaits_site_sync() const override { return node_->site().configured && !node_->site().has_state; }
   std::optional<AofProgress> aof_progress() const override;
 
  private:
