@@ -1,5 +1,6 @@
 #include "sentinel/core/group_view.h"
 
+#include "sentinel/core/failover/founding.h"
 #include "sentinel/core/links/pacing.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/monitored/strict_keepers.h"
@@ -83,10 +84,9 @@ std::string missing_with_advice(const MonitoredPrimary& p) {
   const std::string& missing = p.strict->missing;
   const std::optional<StrictInfo>& info = p.node->info.strict;
   if (missing.empty() || (info && !p.node->s_down && info->serves())) return missing;
-  // A sentinel without the record cannot count the voters, but offers ACCEPT-LOSS if they cannot rebuild it.
   const auto& record = p.strict->record;
   const bool lacks_voters =
-      record ? reachable_voters(p, *record) < fences_needed(record->voters.size()) : missing.contains("ACCEPT-LOSS");
+      record ? reachable_voters(p, *record) < fences_needed(record->voters.size()) : lacks_voters_to_rebuild(p);
   return lacks_voters ? missing + ". " + advice_without_voters(p) : missing;
 }
 

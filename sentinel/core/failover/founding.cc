@@ -196,6 +196,12 @@ bool needs_rebuild(Step& step, const MonitoredPrimary& p) {
          has_lost_its_keepers(step, p, *newest_known_record(p));
 }
 
+bool lacks_voters_to_rebuild(const MonitoredPrimary& p) {
+  if (!is_protected(p)) return false;
+  const LastRecords* last = newest_last_records(p);
+  return last == nullptr || unreachable_voters(p, *last) > 0;
+}
+
 // A sentinel that took no part could still perform a plain failover, and a node that has not answered may know a record.
 std::string missing_to_begin(Step& step, const MonitoredPrimary& p) {
   std::vector<std::string> missing;

@@ -30,6 +30,8 @@ const GroupRecord* newest_known_record(const MonitoredPrimary& p);
 bool begins_strict_mode(const MonitoredPrimary& p);
 // Returns whether the record is unknown, has lost its keepers, or was superseded by a rebuild that did not finish.
 bool needs_rebuild(Step& step, const MonitoredPrimary& p);
+// Returns whether the group has had a record, and the reachable nodes are too few to rebuild it.
+bool lacks_voters_to_rebuild(const MonitoredPrimary& p);
 
 // Return what prevents the first record, or a rebuild, in words for operators; "" if nothing does.
 std::string missing_to_begin(Step& step, const MonitoredPrimary& p);
