@@ -5,11 +5,12 @@
 //   31        names | values                                            or 1, count and texts
 //   30        listpack of the template's id and the values
 //   32        the template's id | values
+#include "node/formats/values/rdb_hash_template.h"
+
 #include <utility>
 #include <vector>
 
 #include "node/collections/hash_object.h"
-#include "node/formats/values/rdb_hash_template.h"
 
 namespace holdfast::node {
 
