@@ -22,6 +22,7 @@ Result<> check_instances(const MonitoredPrimary& p, const RunId& own_id) {
 }
 
 Result<> check_failover(const MonitoredPrimary& p, Epoch current_epoch) {
+  if (*p.config_epoch > current_epoch) return fail("the config epoch of {} is above the current epoch", p.name);
   const Failover& failover = *p.failover;
   if (!failover.before_promotion()) return {};
   if (failover.epoch > current_epoch) return fail("the failover of {} has an epoch from the future", p.name);

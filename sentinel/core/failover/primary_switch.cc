@@ -102,12 +102,16 @@ void put_in_force(Step& step, MonitoredPrimary& p) {
   FailoverWriter::role_change(former).former_primary = was_primary;
 }
 
-void adopt_primary(Step& step, MonitoredPrimary& p, const Endpoint& address, Epoch epoch) {
-  const bool is_failover = p.has_primary() && epoch > *p.config_epoch;
+void adopt_config_epoch(Step& step, MonitoredPrimary& p, Epoch epoch) {
   step.hear_epoch(epoch, p);
   FailoverWriter::config_epoch(p) = epoch;
   FailoverWriter::strict(p).changed_at = step.now;
   step.save();
+}
+
+void adopt_primary(Step& step, MonitoredPrimary& p, const Endpoint& address, Epoch epoch) {
+  const bool is_failover = p.has_primary() && epoch > *p.config_epoch;
+  adopt_config_epoch(step, p, epoch);
   step.look_again();
   if (address == p.node->address) {
     renew_tenure(step, p);
@@ -123,9 +127,7 @@ void adopt_primary(Step& step, MonitoredPrimary& p, const Endpoint& address, Epo
 void adopt_configuration(Step& step, const NewConfiguration& news) {
   if (!admits_configuration(step, news)) return;
   MonitoredPrimary& p = *news.of;
-  FailoverWriter::config_epoch(p) = news.epoch;
-  FailoverWriter::strict(p).changed_at = step.now;
-  step.save();
+  adopt_config_epoch(step, p, news.epoch);
   step.touch(p);
   // After switches that we have missed, the process and the history at that address may be new to us.
   if (news.primary == p.node->address) {

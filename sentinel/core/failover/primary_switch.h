@@ -16,6 +16,10 @@ void switch_primary(Step& step, MonitoredPrimary& p, const Endpoint& address, Sw
 // In strict mode that may be the primary of before.
 void put_in_force(Step& step, MonitoredPrimary& p);
 
+// Adopts the config epoch of another sentinel's failover. It also raises the current epoch, so that this sentinel's
+// next election is in a later one.
+void adopt_config_epoch(Step& step, MonitoredPrimary& p, Epoch epoch);
+
 // Adopts the primary that a joined group already has in this epoch. No failover of ours may be before its promotion.
 void adopt_primary(Step& step, MonitoredPrimary& p, const Endpoint& address, Epoch epoch);
 

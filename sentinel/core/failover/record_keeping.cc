@@ -102,10 +102,8 @@ void end_strict_mode(Step& step, MonitoredPrimary& p) {
 void adopt(Step& step, MonitoredPrimary& p, const Node& node, Epoch epoch) {
   if (epoch <= *p.config_epoch || (p.failover->before_promotion() && p.failover->epoch >= epoch)) return;
   const Endpoint address = node.address;
-  FailoverWriter::config_epoch(p) = epoch;
-  FailoverWriter::strict(p).changed_at = step.now;
+  adopt_config_epoch(step, p, epoch);
   if (p.failover->before_promotion()) abort_failover(step, p, Event::failover_abort_not_elected, Nanos(0));
-  step.save();
   switch_primary(step, p, address, SwitchedBy::peer);
   HelloExchange::want(step, p);
 }

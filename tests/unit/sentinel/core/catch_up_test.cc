@@ -43,6 +43,14 @@ TEST_F(CatchUp, TheNewestAnswerHolds) {
   EXPECT_EQ(harness->saved_state->primaries[0].config_epoch, Epoch{5});
 }
 
+// Otherwise, an election before the next hello message would be in an epoch that is already taken.
+TEST_F(CatchUp, AnAdoptedConfigurationRaisesTheCurrentEpoch) {
+  peer_says(kPeer1, kReplica1, 50);
+  harness->start();
+  EXPECT_EQ(harness->core.current_epoch(), Epoch{50});
+  EXPECT_EQ(harness->saved_state->current_epoch, Epoch{50});
+}
+
 TEST_F(CatchUp, APeerThatSaysNothingIsWaitedForASecond) {
   peer_says(kPeer1, kPrimary, 3);
   harness->server(kPeer2).silent = true;
