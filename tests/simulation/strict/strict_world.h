@@ -98,7 +98,7 @@ class StrictWorld final : public NodeWorld {
   void one_operation();
   void lose_files(SentinelProcess& process);
   void bring_back_files(SentinelProcess& process);
-  void monitor_again(SentinelProcess& process);
+  void monitor_again(SentinelProcess& process, const HoldfastNode& primary);
   void wipe(HoldfastNode& node);
   void reuse_address(HoldfastNode& node);
   void end_reuse(HoldfastNode& node);

@@ -37,7 +37,7 @@ void StrictWorld::one_operation() {
   has_lost_keepers_ = true;
   switch (random().below(7)) {
     case 0:
-      return with_sentinels([this](SentinelProcess& process) { monitor_again(process); });
+      return with_sentinels([this](SentinelProcess& process) { monitor_again(process, *nodes_[0]); });
     case 1:
       return with_sentinels(reset);
     case 2:
@@ -78,11 +78,11 @@ void StrictWorld::bring_back_files(SentinelProcess& process) {
   process.start();
 }
 
-void StrictWorld::monitor_again(SentinelProcess& process) {
+void StrictWorld::monitor_again(SentinelProcess& process, const HoldfastNode& primary) {
   if (!process.is_running(now())) return;
   note("s{} removes the group and monitors it again", process.index());
   const double crash_on_save = std::exchange(crash_on_save_, 0);  // an operator would repeat the commands
-  process.monitor_anew("g", nodes_[0]->address, static_cast<uint32_t>(shape_.sentinels / 2 + 1));
+  process.monitor_anew("g", primary.address, static_cast<uint32_t>(shape_.sentinels / 2 + 1));
   const std::string settings[] = {"down-after-milliseconds", std::to_string(shape_.down_after.count()),
                                   "failover-timeout", "10000"};
   process.perform(process.core().set("g", settings, now()).actions);
@@ -245,8 +245,13 @@ bool StrictWorld::accept_loss() {
   }
   const auto verdict = sentinels_[0]->core().check_quorum("g");
   if (best == nullptr || verdict || !verdict.error().text.contains("ACCEPT-LOSS")) return false;
-  note("an operator accepts a loss at {}", best->name());
   ++outcome_.accepted_losses;
+  // The command can only name a node that the sentinels know.
+  if (was_reset_ && is_forgotten(*best) && sentinels_[0]->core().primary_address("g") != best->address) {
+    for (const auto& process : sentinels_) monitor_again(*process, *best);
+    if (wait_for_write(Seconds(30))) return true;
+  }
+  note("an operator accepts a loss at {}", best->name());
   invariants_.allow_founding();
   sentinels_[0]->failover("g", {.target = best->address, .accepts_loss = true});
   return true;
