@@ -475,13 +475,17 @@ std::optional<int64_t> StrictMachine::wanted() const {
 
 // --- As a primary.
 
-bool StrictMachine::admit(const CopyGreeting& greeting, const Greeter& from) {
+Result<> StrictMachine::admit(const CopyGreeting& greeting, const Greeter& from) {
   using Verdict = VoterOwners::Verdict;
   const bool is_own = greeting.copy == copy();
-  const Verdict verdict = is_own ? Verdict::twin : owners_.judge(greeting, from);
+  const Verdict verdict = is_own ? Verdict::twin : owners_.judge(greeting, from, env_.clock.now());
   if (verdict == Verdict::owner) {
-    owners_.bind(greeting, from);
-  } else if (verdict == Verdict::elsewhere) {
+    owners_.bind(greeting, from, env_.clock.now());
+    return {};
+  }
+  // Replicas of every version retry after LOADING.
+  if (verdict == Verdict::undecided) return fail("LOADING An earlier connection with this voter ID is still open");
+  if (verdict == Verdict::elsewhere) {
     env_.notice("Replica {} must change its voter ID, which was last used at {}.", from.address,
                 owners_.address_of(greeting.copy));
   } else {
@@ -490,7 +494,7 @@ bool StrictMachine::admit(const CopyGreeting& greeting, const Greeter& from) {
                  is_own ? "this primary" : owners_.address_of(greeting.copy),
                  greeting.process ? "It will continue with a new ID." : "It cannot replicate until it is upgraded.");
   }
-  return verdict == Verdict::owner;
+  return fail("TWIN Another node has this voter ID");
 }
 
 ProtocolReply StrictMachine::greeted(const CopyGreeting& greeting, const Greeter& from) {
@@ -502,7 +506,9 @@ ProtocolReply StrictMachine::greeted(const CopyGreeting& greeting, const Greeter
   // A replica that has promised a later epoch will not follow this node, and the next primary may need its vote.
   const bool leads =
       list_ ? greeting.promised <= promised() : promise_->role() == Role::starting && greeting.promised == 0;
-  if (leads && !admit(greeting, from)) return ProtocolReply::error("TWIN Another node has this voter ID");
+  if (leads) {
+    if (auto admitted = admit(greeting, from); !admitted) return ProtocolReply::error(admitted.error().text);
+  }
   switch (promise_->role()) {
     case Role::primary:
       return ProtocolReply::status(fmt::format("VOTER {} {}", list_->record().epoch, list_->marker_end()));
@@ -542,8 +548,9 @@ void StrictMachine::attached(const RunId& copy) {
 }
 
 void StrictMachine::acknowledged(const RunId& copy, int64_t offset, int64_t received) {
-  if (!list_) return;
   const Instant now = env_.clock.now();
+  owners_.acknowledged(copy, now);
+  if (!list_) return;
   list_->received(copy, received, now);
   list_->acknowledged(copy, offset, now);
   poll();

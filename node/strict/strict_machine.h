@@ -138,7 +138,7 @@ class StrictMachine final : public CommitListener {
   void note_last_epoch();
   void become_new_copy();
   void introduce_soon();
-  bool admit(const CopyGreeting& greeting, const Greeter& from);
+  Result<> admit(const CopyGreeting& greeting, const Greeter& from);
   void maintain_state_file(Instant now);
   void probe_disk(Instant now);
   void leave_epoch();

@@ -157,3 +157,22 @@ def test_a_copy_of_a_voter_becomes_a_voter_of_its_own(space: Workspace, source: 
     assert strict(original)["copy"] == voter != strict(copy)["copy"]
     assert strict(primary)["twins_refused"] == "1"
     assert copy.cli("GET", "key") == "1\n"
+
+
+def test_a_rebooted_voter_keeps_its_id_while_its_former_connection_is_half_open(space: Workspace) -> None:
+    group = Group(space, replicas=1, node_conf=CONF + "appendonly yes\nappendfsync always\n", strict=True)
+    primary, replica = group.nodes
+    assert primary.cli("SET", "key", "1") == "OK\n"
+    voter = strict(replica)["copy"]
+    poll(lambda: voter in (replica.folder / f"node-{replica.port}.state").read_text(), 20, "the voter ID is saved")
+    assert replica.stop() == 0
+    poll(lambda: int(primary.info("replication")["connected_slaves"]) == 0, 20, "the replica is disconnected")
+    # This connection stands for the one that a host leaves behind when it loses power.
+    with socket.create_connection(primary.address, timeout=20) as former, former.makefile("rb") as replies:
+        former.sendall(f"REPLCONF listening-port {replica.port}\r\nREPLCONF voter {voter} epoch 0\r\n".encode())
+        assert replies.readline() == b"+OK\r\n"
+        assert replies.readline().startswith(b"+VOTER")
+        replica = space.node(replica.name, port=replica.port)
+        poll(lambda: replica.info("replication")["master_link_status"] == "up", 20, "the replica is back")
+    assert strict(replica)["copy"] == voter
+    wait_on(primary, 2)

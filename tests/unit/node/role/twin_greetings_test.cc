@@ -22,10 +22,16 @@ class TwinGreetings : public RoleMachineTest {
   std::string greet(const std::optional<RunId>& process, const Greeter& from, uint64_t promised = 1) {
     return role_.strict().greeted({id_of('c'), promised, process}, from).text;
   }
+  void acknowledge_after(Nanos pause) {
+    env_.run_for(pause);
+    role_.strict().acknowledged(id_of('c'), 0, 0);
+  }
 };
 
 TEST_F(TwinGreetings, ASecondProcessIsRefusedAndReported) {
   EXPECT_THAT(greet(id_of('2'), {2, "away"}), StartsWith("TWIN"));
+  EXPECT_THAT(greet(id_of('2'), {3, "home"}), StartsWith("LOADING"));
+  acknowledge_after(Seconds(1));
   EXPECT_THAT(greet(id_of('2'), {3, "home"}), StartsWith("TWIN")) << "both may be behind one NAT";
   EXPECT_THAT(greet(id_of('1'), {4, "away"}), StartsWith("TWIN")) << "the memory may have been copied too";
   EXPECT_THAT(role_.info(), HasSubstr("strict_twins_refused:3\r\n"));
@@ -35,6 +41,27 @@ TEST_F(TwinGreetings, TheOwnerReconnectsAndRestarts) {
   EXPECT_THAT(greet(id_of('1'), {2, "home"}), StartsWith("VOTER"));
   role_.strict().connection_closed(2);
   EXPECT_THAT(greet(id_of('2'), {3, "home"}), StartsWith("VOTER"));
+}
+
+TEST_F(TwinGreetings, ARebootedReplicaReplacesItsHalfOpenConnectionAtOnce) {
+  env_.run_for(Seconds(3));
+  EXPECT_THAT(greet(id_of('2'), {2, "home"}), StartsWith("VOTER"));
+  EXPECT_THAT(role_.info(), HasSubstr("strict_twins_refused:0\r\n"));
+}
+
+TEST_F(TwinGreetings, ALateAcknowledgementOfADeadProcessProvesNothing) {
+  EXPECT_THAT(greet(id_of('2'), {2, "home"}), StartsWith("LOADING"));
+  acknowledge_after(Millis(300));
+  EXPECT_THAT(greet(id_of('2'), {3, "home"}), StartsWith("LOADING"));
+  env_.run_for(Seconds(3));
+  EXPECT_THAT(greet(id_of('2'), {4, "home"}), StartsWith("VOTER"));
+}
+
+TEST_F(TwinGreetings, TwoSilentProcessesDoNotTakeTurns) {
+  env_.run_for(Seconds(3));
+  ASSERT_THAT(greet(id_of('2'), {2, "home"}), StartsWith("VOTER"));
+  env_.run_for(Seconds(3));
+  EXPECT_THAT(greet(id_of('1'), {3, "home"}), StartsWith("TWIN"));
 }
 
 TEST_F(TwinGreetings, ACopyDoesNotStandInForAnOwnerThatIsDisconnected) {
