@@ -94,14 +94,14 @@ def test_upgrade_and_rollback_under_writes(namespace: Namespace, old_chart: path
 
 
 def test_an_installed_alias_keeps_its_volumes(namespace: Namespace, old_chart: pathlib.Path, tmp_path: pathlib.Path) -> None:
-    release = Release(namespace, {})
+    release = Release(namespace, {"image": {"tag": PREVIOUS_TAG}})
     release.helm(parent_of(old_chart, tmp_path / "old", "cache"), {"cache": release.values})
     release.wait_whole()
     release.node(release.primary())("SET", "key", "value")
     kept, new = claims(namespace), parent_of(CHART, tmp_path / "new", "cache")
     with pytest.raises(Failure, match="cache.nameOverride=holdfast"):
         release.helm(new, {}, "--reuse-values")
-    release.helm(new, {"cache": {"nameOverride": "holdfast"}}, "--reuse-values")
+    release.helm(new, {"cache": {"nameOverride": "holdfast", "image": {"tag": ""}}}, "--reuse-values")
     release.wait_rolled_out(150)
     release.wait_whole()
     assert claims(namespace) == kept and release.node(release.primary())("GET", "key") == "value"
