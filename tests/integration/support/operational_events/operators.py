@@ -105,8 +105,9 @@ def copy_to_staging_by_replication(deployment, ledger, rng):
         staging.start()
         staging.insist("REPLICAOF", source.address, 6379)
         poll(lambda: staging.follows(source), 60, "staging has the data")
-        staging.insist("REPLICAOF", "NO", "ONE")
-        staging.insist("RPUSH", "list:staging", "staging")
+        # Sentinels that have discovered this node make it a replica again, so the write must follow at once.
+        detach_and_write = [("REPLICAOF", "NO", "ONE"), ("RPUSH", "list:staging", "staging")]
+        poll(lambda: staging.pipeline(detach_and_write), 60, "staging has detached and accepted a write", 0.1)
         linger(rng)
     deployment.forget_departed()
 
