@@ -68,6 +68,7 @@ void FailoverHistory::keep(FailoverRecord record) {
 void FailoverHistory::measure(const FailoverRecord& record) {
   if (!record.leader) return;
   ++failovers_[{record.primary, record.trigger, record.result}];
+  if (record.result == kNotElected) return;  // The winner of the election measures this failover.
   if (record.unavailable) unavailability_.observe(*record.unavailable);
   for (const auto& [name, ends] : kPhases) {
     const auto from = record.began(ends.first), to = record.began(ends.second);

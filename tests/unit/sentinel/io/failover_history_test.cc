@@ -36,6 +36,16 @@ TEST(FailoverHistory, EachPhaseIsThereFromTheStart) {
   for (const auto& [phase, durations] : facts.failover_phases) EXPECT_EQ(durations.count(), 0u) << phase;
 }
 
+TEST(FailoverHistory, ASplitVoteDoesNotCountTheDetectionTwice) {
+  FailoverHistory history;
+  history.add(record("m", "not_elected"));
+  history.add(record("m", "success"));
+  SentinelFacts facts;
+  history.fill(facts);
+  EXPECT_EQ(facts.failovers.at({"m", "crash", "not_elected"}), 1u);
+  EXPECT_EQ(facts.failover_phases.at("detection").count(), 1u);
+}
+
 TEST(FailoverHistory, MeasuresEachPhaseOfAFailoverItLed) {
   FailoverHistory history;
   history.add(record("m", "success"));
