@@ -50,7 +50,8 @@ def test_idle_node_wakes_up_no_more_than_hz_asks_for(space):
     begin, before = time.monotonic(), switches()
     time.sleep(2)
     # This counts wake-ups, and allows more of them the longer the test is delayed.
-    assert switches() - before <= (time.monotonic() - begin) * 10 * 3
+    # The tick, the clients' housekeeping and the background work have separate timers, and a few others run every second.
+    assert switches() - before <= (time.monotonic() - begin) * 10 * 4
 
 
 def test_no_thread_of_an_idle_node_keeps_it_from_ending(space):
