@@ -39,6 +39,7 @@ class Admission {
   const WriteWaits& write_waits() const { return waits_; }
   // Takes a new measurement. While the disk of a primary hangs, its writes are held. Call it after a role change too.
   void set_write_waits(const WriteWaits& waits);
+  void set_disk_stalls(bool stalls) { waits_.disk_stalls = stalls; }  // This alone is safe during a command.
   // Returns true if neither refusal() nor a pause can hold this request of a client back. This is the usual case, and
   // takes a few comparisons.
   bool unhindered(const Request& request) const;

@@ -294,3 +294,17 @@ def test_a_shard_restores_the_keys_of_its_own_slots(space):
     (replica,) = cluster.replicas_of(primary)
     for node in (primary, replica):
         poll(lambda node=node: node.cli("KEYS", "*").split() == ["{a}1"], 30, f"{node.name} has the restored key")
+
+
+def test_a_restore_that_begins_during_a_disk_stall_ends_when_the_disk_recovers(space: Workspace) -> None:
+    disk = Disk(space)
+    node = disk.start(AOF)
+    back_up_and_spoil(node, disk.data)
+    disk.rules("sync hang *.incr.aof")
+    assert node.cli("SET", "unsynced", "1") == "OK\n"
+    poll(lambda: int(node.info("replication")["write_wait_disk_ms"]) > 0, 30, "the node has noticed the stall")
+    connection = start_restore(node)
+    node.wait_log("Keeping the old data")
+    disk.rules()
+    assert connection.read_response() == b"OK"
+    assert data_of(node) == BACKUP

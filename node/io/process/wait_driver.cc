@@ -55,9 +55,10 @@ void WaitDriver::measure() {
 }
 
 void WaitDriver::apply() {
-  if (parts_.host.in_command()) return;  // a pause must not begin in the middle of a script
   const WriteWaits& waits = meter_.waits();
   Node& node = parts_.node;
+  // A pause must not begin in the middle of a script or a load. But a restore cannot finish until the stall has ended.
+  if (parts_.host.in_command()) return node.admission().set_disk_stalls(waits.disk_stalls);
   StrictMachine& strict = parts_.replication.role().strict();
   // Clients would otherwise wait at a former primary until its disk recovers. The outcome of their writes is unknown.
   if (waits.disk_hangs && std::exchange(demoted_, false)) (void)parts_.host.disconnect_waiting();
