@@ -237,7 +237,8 @@ std::vector<Endpoint> parse_addresses(std::string_view value) {
   return addresses;
 }
 
-NodeInfo parse_info(std::string_view text, bool encrypted) {
+// Each line is compared with about 60 names. Inlined, most of those comparisons test only a length.
+[[gnu::flatten]] NodeInfo parse_info(std::string_view text, bool encrypted) {
   NodeInfo info;
   MemberInfo member;
   size_t start = 0;
@@ -248,10 +249,11 @@ NodeInfo parse_info(std::string_view text, bool encrypted) {
     start = end + 1;
     if (line.ends_with('\r')) line.remove_suffix(1);
     if (const size_t colon = line.find(':'); colon != std::string_view::npos && line.front() != '#') {
-      parse_field(info, line.substr(0, colon), line.substr(colon + 1), encrypted);
-      parse_setting(info.settings, line.substr(0, colon), line.substr(colon + 1));
-      parse_write_wait(info.waits, line.substr(0, colon), line.substr(colon + 1));
-      parse_member_field(member, line.substr(0, colon), line.substr(colon + 1));
+      const std::string_view key = line.substr(0, colon), value = line.substr(colon + 1);
+      parse_field(info, key, value, encrypted);
+      parse_setting(info.settings, key, value);
+      parse_write_wait(info.waits, key, value);
+      parse_member_field(member, key, value);
     }
   }
   const bool is_sound = !member.identity.run.is_zero() && member.identity.epoch < kHighestNodeEpoch;

@@ -30,7 +30,7 @@ bool WriteWaits::disk_is_sick() const {
 
 void parse_write_wait(WriteWaits& waits, std::string_view key, std::string_view value) {
   constexpr uint64_t kLongest = uint64_t{1} << 36;  // two years, so that no arithmetic on a wait can overflow
-  constexpr std::pair<std::string_view, Millis WriteWaits::*> kFields[] = {
+  static constexpr std::pair<std::string_view, Millis WriteWaits::*> kFields[] = {
       {"write_wait_disk_ms", &WriteWaits::disk},
       {"write_wait_voters_ms", &WriteWaits::voters},
       {"write_wait_cpu_ms", &WriteWaits::cpu},
