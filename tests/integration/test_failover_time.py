@@ -4,6 +4,7 @@
 less down-after; with the crash fast path it is from the kill itself. Normally each case runs one failover, which only has to
 work. With HOLDFAST_TIME_LIMITS it runs a few and compares them with Redis's. HOLDFAST_FAILOVER_ROUNDS then sets their number,
 adds more cases and applies the full goal: a median of at most 60 ms and a maximum of 200 ms (from the kill, on the fast path).
+A hang may take one PING period longer, because down-after counts from the first unanswered PING, as it does in Redis.
 """
 
 import os
@@ -97,9 +98,11 @@ def test_failover_time(kind, case, capsys):
     if kind == REDIS:
         return
     ours = samples[HOLDFAST]
+    until_next_ping_ms = case.down_after_ms / 10 if case.fault == "stop" else 0
     if ASKED_ROUNDS:
-        time_limit(max(ours) <= GOAL_MAX_MS)
-        time_limit(case.fast or statistics.median(ours) <= GOAL_MEDIAN_MS)
-    time_limit(statistics.median(ours) <= GOAL_MAX_MS)  # of a few rounds one may have met a busy machine
+        time_limit(max(ours) <= GOAL_MAX_MS + until_next_ping_ms)
+        time_limit(case.fast or statistics.median(ours) <= GOAL_MEDIAN_MS + until_next_ping_ms)
+    else:
+        time_limit(statistics.median(ours) <= GOAL_MAX_MS)  # of a few rounds one may have met a busy machine
     if REDIS in samples:
         time_limit(statistics.median(ours) < statistics.median(samples[REDIS]))
