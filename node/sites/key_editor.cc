@@ -135,7 +135,7 @@ std::string KeyEditor::add(Cell cell, Amount amount) {
 
 void KeyEditor::clear() {
   apply_clear({stamp().time, 0, context_.state.round}, [](Cell, CellMetadata& metadata) {
-    metadata.put.reset();
+    metadata.drop_put();
     metadata.cancel_increments();
   });
   stamp_.reset();
@@ -145,6 +145,8 @@ void KeyEditor::evict() {
   const Clear previous = header_.clear.value_or(Clear());
   apply_clear({previous.time, previous.repetition + 1, context_.state.round}, [&](Cell cell, CellMetadata& metadata) {
     if (store_.value(cell)) metadata.put = stamp();
+    // A string is always sent with its clear, and a new list does not reuse the positions of the old one.
+    metadata.evicted = metadata.put && cell.type != CellType::string && cell.type != CellType::list;
     metadata.cancel_increments();
   });
 }
@@ -192,7 +194,7 @@ void KeyEditor::merge_clear(const Clear& clear) {
       if (const auto value = store_.value(cell)) keep(cell, *value);
       return;
     }
-    metadata.put.reset();
+    metadata.drop_put();
     metadata.base.reset();
     if (const auto value = total(std::nullopt, metadata.tallies)) keep(cell, *value);
   });
@@ -209,7 +211,8 @@ void KeyEditor::merge_cell(const CellChange& theirs) {
   std::span<const Tally> tallies = theirs.metadata.tallies;
   while (!tallies.empty() && !is_unsettled(tallies.front().round)) tallies = tallies.subspan(1);
   CellMetadata merged{put_wins ? put : own.put, merged_tallies(own.tallies, tallies)};
-  if (!put_wins && merged.tallies == own.tallies) return;
+  merged.evicted = merged.put && (own.evicted || theirs.metadata.evicted);
+  if (!put_wins && merged.tallies == own.tallies && merged.evicted == own.evicted) return;
 
   std::optional<std::string_view> base = own.base;
   if (put_wins) base = theirs.value_put();

@@ -14,8 +14,9 @@ namespace {
 enum Parts : uint8_t {
   kPut = 1,
   kTallies = 2,
-  kCellParts = 3,
-  kClear = 4,
+  kEvicted = 4,  // only in a cell's own entry
+  kCellParts = 7,
+  kClear = 4,  // This and the following parts are only in a header.
   kExpiry = 8,
   kExpiryStamp = 16,
   kExpiryStampIsPut = 32,
@@ -131,8 +132,13 @@ void CellMetadata::cancel_increments() {
   base.reset();
 }
 
+void CellMetadata::drop_put() {
+  put.reset();
+  evicted = false;
+}
+
 void CellMetadata::drop_settled(Round horizon) {
-  drop_if_settled(put, horizon);
+  if (put && put->round <= horizon) drop_put();
   const auto unsettled = std::ranges::upper_bound(tallies, horizon, {}, &Tally::round);
   if (unsettled == tallies.begin()) return;
   base = total(base, {tallies.begin(), unsettled});
@@ -146,7 +152,9 @@ void KeyHeader::drop_settled(Round horizon) {
   string.drop_settled(horizon);
 }
 
-void put_metadata(std::string& to, const CellMetadata& metadata) { put_cell_parts(to, metadata, 0); }
+void put_metadata(std::string& to, const CellMetadata& metadata) {
+  put_cell_parts(to, metadata, metadata.evicted ? kEvicted : 0);
+}
 
 void put_header(std::string& to, const KeyHeader& header) {
   unsigned parts = (header.clear ? kClear : 0) | (header.expiry ? kExpiry : 0);
@@ -162,7 +170,10 @@ void put_header(std::string& to, const KeyHeader& header) {
 }
 
 CellMetadata read_metadata(Decoder& from, CellType type) {
-  CellMetadata metadata = read_cell_parts(from, from.up_to(kCellParts));
+  const uint64_t parts = from.up_to(kCellParts);
+  CellMetadata metadata = read_cell_parts(from, parts);
+  metadata.evicted = (parts & kEvicted) != 0;
+  from.require(!metadata.evicted || (metadata.put && type != CellType::string));
   from.require(!metadata.empty() && (metadata.tallies.empty() || can_be_incremented(type)));
   if (type == CellType::zset && metadata.base) from.require(parse_double(*metadata.base).has_value());
   return metadata;

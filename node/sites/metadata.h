@@ -20,12 +20,15 @@ struct CellMetadata {
   std::vector<Tally> tallies;  // ordered by their IDs
   // The value last put, while has_increments(). At other times, that is the value in the keyspace.
   std::optional<std::string> base;
+  // An eviction has covered this put or an earlier one. Its clear spares such puts, so the cell must be sent with it.
+  bool evicted = false;
 
   bool empty() const { return !put && tallies.empty(); }
   bool has_increments() const;
   // Returns a writer's tally, which is added if necessary.
   Tally& tally(Round round, WriterId writer);
   void cancel_increments();
+  void drop_put();
   // Drops the parts up to the horizon, and adds their increments to the base. The cell's value stays the same.
   void drop_settled(Round horizon);
   bool operator==(const CellMetadata&) const = default;

@@ -20,7 +20,8 @@ CellMetadata metadata_of(KeyStore& key, Cell cell, Round horizon) {
 
 // Such a cell may be part of a clear, so it must travel with it.
 bool records_removal(KeyStore& key, Cell cell, const CellMetadata& metadata) {
-  return std::ranges::any_of(metadata.tallies, [](const Tally& tally) { return tally.cancelled.count > 0; }) ||
+  return metadata.evicted ||
+         std::ranges::any_of(metadata.tallies, [](const Tally& tally) { return tally.cancelled.count > 0; }) ||
          !key.value(cell);
 }
 

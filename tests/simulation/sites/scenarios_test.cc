@@ -272,6 +272,28 @@ TEST(SitesScenario, ACrashDoesNotLeaveHalfOfADelete) {
   });
 }
 
+TEST(SitesScenario, ADividedKeyDoesNotBringBackAnExpiredValue) {
+  for (const int sender : {a, c}) {
+    play_linked({.sites = 3, .faults = Faults::network, .whole_batches = false, .window = 1}, [&](Scenario& s) {
+      s.configure([](SiteOptions& options) { options.packet_bytes = 1; });
+      const auto create = [&](const std::string& value, std::optional<Millis> lifetime) {
+        Command command(s.at(a), kKey);
+        command.open(CellType::hash);
+        command.put(kField, value);
+        command.expire(lifetime);
+      };
+      s.paths[b][a] = s.paths[b][c] = Path::blocked;  // This stalls the rounds, so the first value does not settle.
+      s.paths[sender == a ? c : a][b] = Path::blocked;
+      create("old", Millis(2000));
+      s.run_until([&] { return s.get(b) == "old"; });
+      s.pass(Millis(2100));
+      create("new", std::nullopt);
+      s.run_until([&] { return s.get(b) != "missing"; });
+      s.expect(s.get(b) == "new");
+    });
+  }
+}
+
 TEST(SitesScenario, ANewTypeDoesNotLoseAgainstCellsThatWereRemovedBeforeIt) {
   play_linked({.faults = Faults::network, .whole_batches = false}, [](Scenario& s) {
     s.configure([](SiteOptions& options) { options.packet_bytes = 1; });
