@@ -1,15 +1,19 @@
 #include "common/metrics/info_text.h"
 
+#include <map>
+
 #include "common/base/text.h"
 
 namespace holdfast::metrics {
 
 InfoText::InfoText(std::string_view text) {
-  for (std::string_view line : split(text, '\n')) {
+  const auto lines = split(text, '\n');
+  fields_.reserve(lines.size());
+  for (std::string_view line : lines) {
     if (!line.empty() && line.back() == '\r') line.remove_suffix(1);
     const size_t colon = line.find(':');
     if (line.empty() || line.front() == '#' || colon == std::string_view::npos || colon == 0) continue;
-    fields_.insert_or_assign(std::string(line.substr(0, colon)), std::string(line.substr(colon + 1)));
+    fields_.insert_or_assign(line.substr(0, colon), line.substr(colon + 1));
   }
 }
 
@@ -28,9 +32,11 @@ std::string InfoText::text(std::string_view field) const { return std::string(fi
 
 void InfoText::each_with_prefix(std::string_view prefix,
                                 const std::function<void(std::string_view rest, std::string_view value)>& visit) const {
-  for (auto at = fields_.lower_bound(prefix); at != fields_.end() && at->first.starts_with(prefix); ++at) {
-    visit(std::string_view(at->first).substr(prefix.size()), at->second);
+  std::map<std::string_view, std::string_view> matches;
+  for (const auto& [name, value] : fields_) {
+    if (name.starts_with(prefix)) matches[name.substr(prefix.size())] = value;
   }
+  for (const auto& [rest, value] : matches) visit(rest, value);
 }
 
 std::optional<std::string_view> InfoText::part(std::string_view composite, std::string_view name) {

@@ -4,8 +4,8 @@
 // itself. Immutable after construction; safe from any thread. Ignores unknown and malformed lines.
 #pragma once
 
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,6 +14,7 @@ namespace holdfast::metrics {
 
 class InfoText {
  public:
+  // The text must outlive this object. If a field occurs twice, the later value counts.
   explicit InfoText(std::string_view text);
 
   // Returns the value of a field, or nothing if INFO lacks it.
@@ -31,7 +32,7 @@ class InfoText {
   static std::optional<double> part_number(std::string_view composite, std::string_view name);
 
  private:
-  std::map<std::string, std::string, std::less<>> fields_;
+  boost::unordered_flat_map<std::string_view, std::string_view, std::hash<std::string_view>> fields_;
 };
 
 }  // namespace holdfast::metrics
