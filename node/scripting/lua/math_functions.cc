@@ -2,6 +2,7 @@
 
 #include <cmath>
 #include <functional>
+#include <numbers>
 
 namespace holdfast::node::lua {
 namespace {
@@ -24,11 +25,19 @@ int ceil(Stack stack) {
   return 1;
 }
 
+// LuaJIT multiplies by the reciprocal, which can change the last digit.
+int degrees(Stack stack) {
+  stack.push(stack.number_argument(1) / (std::numbers::pi / 180));
+  return 1;
+}
+
 }  // namespace
 
 void add_math_functions(Stack stack) {
   stack.push(adapted<ceil>);
   stack.set_field(-2, "ceil");
+  stack.push(adapted<degrees>);
+  stack.set_field(-2, "deg");
   stack.push(adapted<extreme<std::greater<>>>);
   stack.set_field(-2, "max");
   stack.push(adapted<extreme<std::less<>>>);

@@ -16,7 +16,7 @@ NAMED = ["{{err={}}}", "{{ok={}}}", "{{double={}}}", "{{big_number={}}}", "{{map
 FUNCTIONS = ["(tostring({}):gsub(': .*', ''))", "tonumber({})", "type({})", "cjson.encode({})", "cjson.decode({})", "cmsgpack.pack({})", "cmsgpack.unpack({})",
              "{{cmsgpack.unpack(cmsgpack.pack({}))}}", "cjson.decode(cjson.encode({}))", "struct.pack('>i', {})", "struct.pack('<dh', {}, 7)",
              "{{struct.unpack('b', {})}}", "struct.pack('bs', 66, {})", "bit.band({}, 255)", "bit.tohex({})", "bit.lshift({}, 3)", "math.floor({})",
-             "string.upper({})", "string.sub({}, 2, 5)", "string.rep({}, 3)", "string.byte({})", "#({})", "-({})", "({}) == 1",
+             "string.upper({})", "string.sub({}, 2, 5)", "string.rep({}, 3)", "string.byte({})", "#({})", "unsigned_nan(-({}))", "({}) == 1",
              "{{string.find({}, 'a')}}", "string.format('%d|%5.2f', {}, 2.5)", "table.concat({{1, {} or 2, 3}}, ',')", "{{unpack({{1, {} or 2, 3}})}}",
              "redis.sha1hex({})", "select(2, 1, {})", "{{pcall(error, {})}}", "rawequal({}, 1)", "(next({{{}}}))"]
 COMMANDS = ["'set', KEYS[1], {}", "'get', KEYS[1]", "'incr', KEYS[1]", "'incrby', KEYS[1], {}", "'rpush', KEYS[2], {}, 'b'", "'lrange', KEYS[2], 0, -1",
@@ -40,10 +40,13 @@ LISTS = ["table.insert(l, {0}) return l", "table.insert(l, 2, {0}) return l", "t
          "return {{unpack(l, {0})}}", "for i, v in ipairs(l) do l[i] = v + 1 end return l", "return {{select({0}, unpack(l))}}",
          "local n = 0 table.foreachi(l, function(i, v) n = n + i * v end) return n"]
 
-TRY = """local function try(...)
+HELPERS = """local function try(...)
   local reply = redis.pcall(...)
   if type(reply) == 'table' then reply.ignore_error_stats_update = nil end
   return reply
+end
+local function unsigned_nan(value, ...)
+  return value ~= value and math.abs(value) or value, ...
 end"""
 
 
@@ -106,14 +109,14 @@ class ScriptGenerator:
             lambda: f"struct.size('{form}')",
             lambda: f"string.format('{pick(FORMATS)}{pick(FORMATS)}', {pick(COUNTS + TEXTS + OTHERS[:4])}, {pick(COUNTS)})",
             lambda: f"tonumber({pick(TEXTS)}, {pick([2, 8, 10, 16, 36, 1, 37])})",
-            lambda: f"math.{pick(['floor', 'ceil', 'abs', 'sqrt', 'exp', 'log10', 'deg', 'modf', 'frexp'])}({number})",
-            lambda: f"math.{pick(['fmod', 'pow', 'max', 'min', 'atan2', 'ldexp', 'mod'])}({pick(COUNTS)}, {pick(COUNTS[1:])})",
+            lambda: f"unsigned_nan(math.{pick(['floor', 'ceil', 'abs', 'sqrt', 'exp', 'log10', 'deg', 'modf', 'frexp'])}({number}))",
+            lambda: f"unsigned_nan(math.{pick(['fmod', 'pow', 'max', 'min', 'atan2', 'ldexp', 'mod'])}({pick(COUNTS)}, {pick(COUNTS[1:])}))",
             lambda: f"(math.{pick(['max', 'min'])}({pick(COUNTS)}, 0/0) == {pick(COUNTS)})",
             lambda: f"(function() math.randomseed({number}) return {{tostring(math.random()), math.random({pick(COUNTS)})}} end)()",
             lambda: f"bit.{pick(['band', 'bor', 'bxor', 'lshift', 'rshift', 'arshift', 'rol', 'ror', 'tohex'])}({number}, {pick(NUMBERS)})",
             lambda: f"string.{pick(['sub', 'byte'])}({pick(TEXTS)}, {number}, {pick(NUMBERS)})",
             lambda: f"(function() local l = {{3, 1, 2}} {pick(LISTS).format(pick(COUNTS))} end)()",
-            lambda: f"({number} {pick(['+', '-', '*', '/', '%', '^', '..', '<', '<=', '=='])} {pick(NUMBERS)})",
+            lambda: f"unsigned_nan({number} {pick(['+', '-', '*', '/', '%', '^', '..', '<', '<=', '=='])} {pick(NUMBERS)})",
         ])()  # fmt: skip
 
     def call(self, depth=0):
@@ -123,7 +126,7 @@ class ScriptGenerator:
 
     def script(self):
         """A whole script."""
-        lines = [TRY]
+        lines = [HELPERS]
         if self.random.random() < 0.2:
             lines.append("redis.setresp(3)")
         for _ in range(self.random.randint(0, 2)):

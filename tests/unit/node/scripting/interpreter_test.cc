@@ -134,6 +134,7 @@ TEST_F(Scripts, NumbersAreComparedAndRoundedAsByRedis) {
   EXPECT_EQ(run("local none = math.max(0 / 0, 0) return none == none"), "$-1|");
   EXPECT_EQ(run("return {tostring(math.ceil(-2 / 3)), tostring(math.ceil(0.5)), tostring(math.ceil(-1.5))}"),
             "*3|$2|-0|$1|1|$2|-1|");
+  EXPECT_EQ(run("return math.deg(0.1) == 5.7295779513082321"), ":1|");
 }
 
 TEST_F(Scripts, ErrorsNameTheScriptAndItsLine) {
