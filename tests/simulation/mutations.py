@@ -177,6 +177,8 @@ MUTATIONS = [
     Mutation("float-order", SITES, KEY_EDITOR, "*total(metadata.base, metadata.tallies);",
              "*total(store_.value(cell), std::vector{Tally{.made = {1, amount}}});"),
     Mutation("split-clear", SITE_SCENARIOS, KEY_EDITOR, "changed_ = parts_.whole = true;", "changed_ = true;"),
+    Mutation("evicted-cell-is-sent-late", SITE_SCENARIOS, "node/sites/outbox.cc", "metadata.evicted ||", ""),
+    Mutation("eviction-is-not-relayed", SITE_SCENARIOS, KEY_EDITOR, " || theirs.metadata.evicted", ""),
     Mutation("stale-clear-index", SITES, KEY_EDITOR, "context_.clears.changed(key_, cell);", ""),
     Mutation("no-relay", SITES, KEY_EDITOR, "if (outbox != source_)", "if (source_ == nullptr)"),
     Mutation("no-resend", SITES, "node/sites/outbox.cc", "std::exchange(needs_scan_, false);", "needs_scan_ = false;"),
