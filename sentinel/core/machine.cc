@@ -95,9 +95,8 @@ PersistentState Machine::state() const {
 }
 
 void Machine::begin(Step& step) {
-  if (next_deadline_ != kNever && step.now - next_deadline_ > step.timings.stall_threshold) {
-    notice_stall(step, step.now - next_deadline_);
-  }
+  const Nanos late = stalls_.take_delay(step.now, next_deadline_, step.timings.stall_threshold);
+  if (late > Nanos(0)) notice_stall(step, late);
   if (tilt_since_ && tilt_is_over(step)) {
     tilt_since_.reset();
     step.notify_bare(Event::tilt_end, "#tilt mode exited");
@@ -116,17 +115,17 @@ bool Machine::tilt_is_over(const Step& step) const {
          });
 }
 
-// The timer was late, so this process was stalled, and what its peers sent meanwhile is still in the sockets.
+// This process was stalled or overloaded, so what its peers sent meanwhile is still in the sockets.
 void Machine::notice_stall(Step& step, Nanos late) {
   for (auto& [name, p] : step.primaries) {
     const auto excuse = [&](Node& node) {
-      node.command.excuse(late, step.now);
-      node.pubsub.excuse(late, step.now);
+      node.command.excuse(late, step.now, node.s_down);
+      node.pubsub.excuse(late, step.now, node.s_down);
     };
     excuse(*p->node);
     for (auto& [address, replica] : p->replicas) excuse(*replica);
   }
-  peers_.excuse(late, step.now);
+  peers_.excuse(step, late);
   if (late > step.timings.tilt_trigger) {
     if (!tilt_since_) step.notify_bare(Event::tilt, "#tilt mode entered");
     tilt_since_ = step.now;

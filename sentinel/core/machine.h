@@ -22,6 +22,7 @@
 #include "sentinel/core/peers/hello_exchange.h"
 #include "sentinel/core/peers/peers.h"
 #include "sentinel/core/peers/poll.h"
+#include "sentinel/core/rules/stall_watch.h"
 #include "sentinel/core/save_plan.h"
 #include "sentinel/core/sentinel.h"
 
@@ -59,6 +60,7 @@ class Machine {
   // An operator is about to order a failover to this node.
   void prefer(Step& step, std::string_view name, const Endpoint& node);
   OperatorOrders& orders() { return orders_; }
+  StallWatch& stalls() { return stalls_; }
 
   const SharedState& shared() const { return shared_; }
   Instant now() const { return now_; }  // of the last event
@@ -89,6 +91,7 @@ class Machine {
   OperatorOrders orders_{shared_, connections_, peers_, failovers_};
   std::optional<Joining> joining_;
   SavePlan saves_;
+  StallWatch stalls_;
   std::vector<std::pair<LinkId, RequestId>> after_save_;  // what the last event sends if its save goes well
   Instant now_;
   Instant next_deadline_ = kNever;

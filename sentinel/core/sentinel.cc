@@ -42,6 +42,10 @@ Actions Sentinel::advance(Instant now) {
 
 Instant Sentinel::next_deadline() const { return machine_->next_deadline(); }
 
+bool Sentinel::begin_marker(Instant now) { return machine_->stalls().begin_marker(now, timings().stall_threshold); }
+
+void Sentinel::marker_arrived() { machine_->stalls().marker_arrived(); }
+
 Actions Sentinel::link_up(LinkId link, std::string_view local_ip, Instant now) {
   return machine_->event(now, [&](Step& step) { machine_->link_up(step, link, local_ip); });
 }

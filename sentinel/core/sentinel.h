@@ -62,6 +62,9 @@ class Sentinel {
   // Time. advance() may be called at any time; it does only what is due.
   Actions advance(Instant now);
   Instant next_deadline() const;
+  // Returns whether the driver must now queue a marker behind all unread input, and report when it reaches the marker.
+  bool begin_marker(Instant now);
+  void marker_arrived();
 
   // Links. `local_ip` is the connection's own address (what peers can reach us at, unless announce-ip says otherwise).
   Actions link_up(LinkId link, std::string_view local_ip, Instant now);

@@ -67,6 +67,7 @@ SentinelServer::SentinelServer(boost::asio::io_context& io, const Clock& clock, 
       look_timer_(io.get_executor()),
       settle_timer_(io.get_executor()),
       end_timer_(io.get_executor()),
+      marker_(io, [this] { core_.marker_arrived(); }),
       record_file_(fs, options_.state_path + ".failovers"),
       events_(to_unix_ms(clock.wall_now())) {
   dispatcher_.attach(server_);
@@ -191,6 +192,7 @@ Result<> SentinelServer::perform(Actions actions) {
     publish_soon();
     dispatcher_.resume_held();
   }
+  if (core_.begin_marker(clock_.now())) marker_.signal();
   arm_timer();
   return saved;
 }

@@ -22,6 +22,7 @@
 
 #include "common/config/password_file.h"
 #include "common/http/server.h"
+#include "common/net/wakeup.h"
 #include "common/server/server.h"
 #include "sentinel/commands/dispatch.h"
 #include "sentinel/commands/host.h"
@@ -153,6 +154,7 @@ class SentinelServer final : public Host, private LinkListener {
   std::unique_ptr<http::Server> http_;
   Timer core_timer_, housekeeping_timer_, look_timer_, settle_timer_, end_timer_;
   std::optional<Instant> timer_at_;  // what core_timer_ waits for
+  net::Wakeup marker_;               // Epoll reports it after the sockets that became ready before it.
 
   FailoverHistory history_;
   RecordFile record_file_;

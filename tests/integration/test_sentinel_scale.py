@@ -8,6 +8,7 @@ HOLDFAST_SCALE_PRIMARIES=1000 makes it that many, and measures redis-sentinel to
 import contextlib
 import json
 import os
+import re
 import statistics
 import subprocess
 import time
@@ -149,3 +150,25 @@ def test_many_primaries_are_failed_over_in_time(kind, down_after_ms):
             # A request for each period; an INFO may leave beside a hello, and periods end up to 50 ms early.
             wanted = PRIMARIES * (1 + REPLICAS) / (period / 1000)
             time_limit(0.7 * wanted / SLOW <= sum(rates.values()) <= 1.35 * wanted)
+
+
+@pytest.mark.long
+@pytest.mark.skipif(bool(ASKED), reason="its timeout is chosen for the default number of primaries")
+def test_an_overloaded_sentinel_fails_over_only_dead_primaries(monkeypatch):
+    """Each save is too short to count as a stall, but together they leave replies unread for longer than down-after."""
+    dead = list(range(80))
+    with contextlib.ExitStack() as stack:
+        nodes = FakeNodes(stack)
+        monkeypatch.setenv("LD_PRELOAD", str(harness.BIN / "libbench_slow_fsync.so"))
+        monkeypatch.setenv("BENCH_FSYNC_DELAY_US", "70000")
+        monkeypatch.setenv("ASAN_OPTIONS", "verify_asan_link_order=0", prepend=":")
+        sentinel = start_sentinel(stack.enter_context(Workspace()), nodes, HOLDFAST, 2000)
+        wait_settled(sentinel)
+
+        def groups_with(event):
+            return sorted(int(group) for group in re.findall(rf"\+{event} m(\d+) ", sentinel.log()))
+
+        for group in dead:
+            nodes.kill(group)
+        poll(lambda: groups_with("switch-master") == dead, 60, "one failover for each dead primary", 0.2)
+        assert groups_with("sdown master") == dead

@@ -150,7 +150,7 @@ bool Connections::answered_ping(Step& step, Link& link, const PendingRequest& re
   link.ping_pending_since.reset();
   for (const PendingRequest& later : link.pending) {
     if (later.kind != Request::Kind::ping) continue;
-    link.ping_pending_since = later.sent;
+    link.ping_pending_since = later.awaited_since;
     break;
   }
   const bool ok = acceptable_ping_reply(reply);

@@ -22,6 +22,7 @@ struct PendingRequest {
   uint32_t primary = 0;  // whose business it is, on a link shared by several primaries
   Epoch epoch;           // of a vote request: the election; 0 where only the state was asked
   Instant sent;
+  Instant awaited_since = sent;  // Timeouts count from here. It moves forward when this process stalls.
 };
 
 struct Link {
@@ -77,7 +78,7 @@ struct Link {
       if (later.id < last_answered) continue;
       const bool shows_life = later.kind == Request::Kind::ping || later.kind == Request::Kind::info ||
                               later.kind == Request::Kind::publish_hello;
-      if (shows_life) return asked(later.sent);
+      if (shows_life) return asked(later.awaited_since);
     }
   }
 
@@ -101,16 +102,18 @@ struct Link {
   }
 
   // This process was stalled for `by`. The peer's answers were waiting meanwhile, so the time does not count as
-  // silence.
-  void excuse(Nanos by, Instant now) {
+  // silence. An instance that is already down stays down until it answers.
+  void excuse(Nanos by, Instant now, bool is_down) {
     const auto later = [&](Instant t) { return std::min(t + by, now); };
     last_ok = later(last_ok);
-    busy_at = later(busy_at);
-    progress_at = later(progress_at);
     last_activity = later(last_activity);
     connect_started = later(connect_started);
-    if (silent_since) silent_since = later(*silent_since);
     if (ping_pending_since) ping_pending_since = later(*ping_pending_since);
+    for (PendingRequest& request : pending) request.awaited_since = later(request.awaited_since);
+    if (is_down) return;
+    busy_at = later(busy_at);
+    progress_at = later(progress_at);
+    if (silent_since) silent_since = later(*silent_since);
   }
 };
 

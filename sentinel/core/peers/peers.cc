@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "sentinel/core/links/pacing.h"
 
@@ -136,8 +137,14 @@ Instant Peers::next_due() const {
   return next;
 }
 
-void Peers::excuse(Nanos late, Instant now) {
-  for (auto& [id, peer] : peers_) peer->link.excuse(late, now);
+void Peers::excuse(Step& step, Nanos late) {
+  std::set<const Link*> down;
+  for (const auto& [name, p] : step.primaries) {
+    for (const auto& [id, view] : p->peers) {
+      if (view.s_down) down.insert(&view.peer->link);
+    }
+  }
+  for (auto& [id, peer] : peers_) peer->link.excuse(late, step.now, down.contains(&peer->link));
 }
 
 void Peers::connected(Step& step, Peer& peer) {

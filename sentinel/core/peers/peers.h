@@ -39,7 +39,7 @@ class Peers {
   void watch(Step& step);
   Instant next_due() const;
   // This process was stalled for `late`, so that time does not count as their silence.
-  void excuse(Nanos late, Instant now);
+  void excuse(Step& step, Nanos late);
 
   void connected(Step& step, Peer& peer);
   void disconnected(Step& step, Peer& peer, LinkEnd how);

@@ -284,6 +284,45 @@ TEST(Detection, OwnStallIsNotThePeersFault) {
   EXPECT_FALSE(harness.noticed("+tilt"));
 }
 
+TEST(Detection, UnreadInputIsNotThePeersFault) {
+  UsualHarness harness;
+  harness.server(kPrimary).silent = true;
+  ASSERT_TRUE(harness.core.begin_marker(harness.now));
+  harness.run_for(5s);
+  EXPECT_FALSE(harness.noticed("+sdown"));
+  EXPECT_FALSE(harness.core.begin_marker(harness.now));
+  harness.wake(kPrimary);
+  EXPECT_FALSE(harness.noticed("+sdown"));
+  harness.core.marker_arrived();
+  harness.server(kPrimary).silent = true;
+  harness.run_for(1200ms);
+  EXPECT_TRUE(harness.noticed("+sdown master"));
+}
+
+TEST(Detection, ALastingOverloadOnlyDelaysDetection) {
+  UsualHarness harness;
+  harness.server(kPrimary).silent = true;
+  for (int turn = 0; turn < 12; ++turn) {
+    ASSERT_TRUE(harness.core.begin_marker(harness.now));
+    harness.run_for(1s);
+    harness.core.marker_arrived();
+  }
+  EXPECT_TRUE(harness.noticed("+sdown master"));
+}
+
+TEST(Detection, AnOverloadDoesNotReviveADeadInstance) {
+  for (const Endpoint& dead : {kPrimary, kPeer1}) {
+    for (Millis begin = 600ms; begin < 1s; begin += 20ms) {
+      UsualHarness harness;
+      harness.kill(dead);
+      harness.run_for(begin);
+      ASSERT_TRUE(harness.core.begin_marker(harness.now));
+      harness.run_for(1s);
+      EXPECT_FALSE(harness.noticed("-sdown"));
+    }
+  }
+}
+
 TEST(Detection, ALongStallMeansTilt) {
   UsualHarness harness;
   harness.now += 5s;
