@@ -31,7 +31,9 @@ void Probes::run(Step& step, const MonitoredPrimary& p, const Wanted& wanted, Mi
 void Probes::run(Step& step, const MonitoredPrimary& p, Probe& probe, Millis period) {
   Node& node = *probe.node;
   Link& link = node.command;
-  if (!link.pending.empty() && step.due(link.pending.front().awaited_since + kProbeTimeout)) connections_.close(step, link);
+  if (!link.pending.empty() && step.due(link.pending.front().awaited_since + kProbeTimeout)) {
+    connections_.close(step, link);
+  }
   const bool has_answered = link.up() && link.pending.empty() && probe.asked_at != kLongAgo;
   if (probe.kind == Probe::Kind::balancer && has_answered && step.due(probe.asked_at + period)) {
     connections_.close(step, link);  // so that the next connection can reach another sentinel
