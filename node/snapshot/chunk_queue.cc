@@ -1,7 +1,5 @@
 #include "node/snapshot/chunk_queue.h"
 
-#include <time.h>
-
 #include <utility>
 
 namespace holdfast::node {
@@ -17,16 +15,6 @@ ChunkQueue::Handed take(Ring& ring) {
 }
 
 }  // namespace
-
-ChunkQueue::ChunkQueue() {
-  (void)::sem_init(&tokens_, 0, 0);
-  (void)::sem_init(&worked_off_, 0, 0);
-}
-
-ChunkQueue::~ChunkQueue() {
-  (void)::sem_destroy(&tokens_);
-  (void)::sem_destroy(&worked_off_);
-}
 
 void ChunkQueue::push(Chunk chunk) {
   waiting_.fetch_add(1, std::memory_order_relaxed);
@@ -50,24 +38,19 @@ void ChunkQueue::wait(Nanos most) {
   const size_t before = waiting();
   if (before == 0) return;
   executor_waits_.store(true, std::memory_order_seq_cst);
-  if (waiting_.load(std::memory_order_seq_cst) >= before) {
-    const Nanos until = (SystemClock().now() + most).time_since_epoch();
-    const auto seconds = std::chrono::duration_cast<Seconds>(until);
-    const timespec deadline{static_cast<time_t>(seconds.count()), static_cast<long>((until - seconds).count())};
-    (void)::sem_clockwait(&worked_off_, CLOCK_MONOTONIC, &deadline);
-  }
+  if (waiting_.load(std::memory_order_seq_cst) >= before) (void)worked_off_.wait_for(most);
   executor_waits_.store(false, std::memory_order_relaxed);
 }
 
 ChunkQueue::Handed ChunkQueue::pop() {
-  (void)::sem_wait(&tokens_);  // A signal has the same effect as wake().
+  tokens_.wait();  // A signal has the same effect as wake().
   return take(queue_);
 }
 
 void ChunkQueue::worked_off(Handed chunk) {
   if (used_.write_available() > 0) used_.push(std::move(chunk));
   waiting_.fetch_sub(1, std::memory_order_seq_cst);
-  if (executor_waits_.exchange(false, std::memory_order_seq_cst)) (void)::sem_post(&worked_off_);
+  if (executor_waits_.exchange(false, std::memory_order_seq_cst)) worked_off_.post();
 }
 
 }  // namespace holdfast::node

@@ -4,14 +4,13 @@
 // to wait until the writer runs again. Except for wake() and the writer's functions, only the executor makes calls.
 #pragma once
 
-#include <semaphore.h>
-
 #include <atomic>
 #include <boost/lockfree/spsc_queue.hpp>
 #include <cstddef>
 #include <memory>
 #include <optional>
 
+#include "common/process/semaphore.h"
 #include "common/time/clock.h"
 #include "node/snapshot/record_stream.h"
 
@@ -21,9 +20,6 @@ class ChunkQueue {
  public:
   static constexpr size_t kMax = 64;  // capacity in chunks
   using Handed = std::shared_ptr<Chunk>;
-
-  ChunkQueue();
-  ~ChunkQueue();
 
   bool has_room() const { return queue_.write_available() > 0; }
   void push(Chunk chunk);  // there must be room
@@ -35,7 +31,7 @@ class ChunkQueue {
   void wait(Nanos most);
 
   // Makes pop() return once without a chunk. Any thread.
-  void wake() { (void)::sem_post(&tokens_); }
+  void wake() { tokens_.post(); }
 
   // --- The writer's ---
   // Waits for a chunk, the end or wake().
@@ -51,10 +47,8 @@ class ChunkQueue {
 
   Ring<kMax> queue_;
   Ring<2 * kMax> used_;
-  // std::counting_semaphore yields the processor several times before it sleeps. On a busy machine, each yield can cost
-  // a thread at SCHED_IDLE seconds.
-  ::sem_t tokens_;      // one for each chunk in queue_, for the end, and for each wake()
-  ::sem_t worked_off_;  // posted for an executor that waits
+  process::Semaphore tokens_;      // one for each chunk in queue_, for the end, and for each wake()
+  process::Semaphore worked_off_;  // posted for an executor that waits
   std::atomic<bool> executor_waits_{false};
   std::atomic<bool> ended_{false};
   std::atomic<size_t> waiting_{0};

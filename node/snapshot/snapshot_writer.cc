@@ -77,7 +77,7 @@ bool SnapshotWriter::settle(Fate fate) {
 bool SnapshotWriter::abort() {
   const bool aborted = settle(Fate::aborted);
   hurry();
-  aborting_.release();
+  aborting_.post();
   return aborted;
 }
 
@@ -105,7 +105,7 @@ Result<> SnapshotWriter::write_records(ByteSink& sink) {
   progress.buffer_bytes = &buffer_bytes_;
   if (key_delay_) {
     progress.at_key = [this] {
-      if (!aborted()) (void)aborting_.try_acquire_for(key_delay_());
+      if (!aborted()) (void)aborting_.wait_for(key_delay_());
     };
   }
   const auto replay = SnapshotReplay::make(sink, request_, databases_, progress);

@@ -11,12 +11,12 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
-#include <semaphore>
 #include <vector>
 
 #include "common/base/result.h"
 #include "common/fs/file_system.h"
 #include "common/process/idle_priority_thread.h"
+#include "common/process/semaphore.h"
 #include "common/time/clock.h"
 #include "node/snapshot/chunk_queue.h"
 #include "node/snapshot/snapshot.h"
@@ -82,7 +82,7 @@ class SnapshotWriter {
   int no_descriptor_ = 0;  // errno if duplicating the descriptor failed
 
   ChunkQueue queue_;
-  std::counting_semaphore<> aborting_{0};  // wakes a writer that waits at a key
+  process::Semaphore aborting_;  // wakes a writer that waits at a key
   std::atomic<Fate> fate_{Fate::open};
   std::atomic<uint64_t> keys_{0}, bytes_{0};
   std::atomic<size_t> buffer_bytes_{0};

@@ -48,6 +48,7 @@ CALL_HOMES = [
      "touches a file", r"common/(fs|log|process)/|([a-z]+|sentinel/proxy)/io/"),
     (r"std::(jthread|thread|mutex|condition_variable)\b", "uses threads",
      r"common/(http|log|memory|net|tls|server|fs|process)/|([a-z]+|sentinel/proxy)/io/|(node|sentinel)/main\.cc|node/(formats|snapshot|persistence)/"),
+    (r"std::(counting|binary)_semaphore\b|\bsem_t\b", "uses a semaphore other than process::Semaphore", r"common/process/semaphore\."),
 ]
 LONG_FILE = 500
 
