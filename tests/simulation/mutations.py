@@ -154,7 +154,7 @@ MUTATIONS = [
     Mutation("any-replica-is-healthier", group("share_slowness"), "sentinel/core/rules/sick_watch.cc",
              "kHealthierBy = 4;", "kHealthierBy = 0;"),
     Mutation("hung-replica-is-not-copied", group("hang_successor_disk"), "sentinel/core/rules/primary_choice.cc",
-             "(counts_as_newest && !source->info->waits.disk_is_sick())", "counts_as_newest"),
+             "(counts_as_newest && !source->info->waits.disk_is_sick())", "(counts_as_newest)"),
     # Only a majority of sentinels that have looked for the members may discard data.
     Mutation("one-new-sentinel-decides", group("cut_power"), "sentinel/core/peers/backing.cc",
              "if (!step.due(end_of_search(p))) return false;", "return true;"),
