@@ -94,7 +94,8 @@ Words master_down_command(const Request& request) {
 
 // The extras may fail when they are executed (no config file); the EXEC's other results still count.
 std::vector<Words> change_role_commands(const Request& request) {
-  std::vector<Words> commands{{renamed(request, "MULTI")}, slaveof_command(request)};
+  std::vector<Words> commands{{renamed(request, "MULTI")}};
+  if (!request.already_primary) commands.push_back(slaveof_command(request));
   if (request.group) commands.push_back(group_command(request));
   if (request.extras.rewrite) commands.push_back({renamed(request, "CONFIG"), "REWRITE"});
   if (request.extras.close_clients) {

@@ -141,6 +141,7 @@ struct Request {
   std::shared_ptr<const StrictTerms> strict{};  // null: the usual form
   std::shared_ptr<const GroupTerms> group{};  // of name_group, and of change_role if SLAVEOF GROUP is to follow SLAVEOF
   bool demotes = false;
+  bool already_primary = false;  // change_role: leaves out SLAVEOF NO ONE
 };
 
 // The commands of a request, to be written together. The driver collects one reply for each and reports them together.

@@ -250,12 +250,12 @@ void Promotion::wait(Step& step, MonitoredPrimary& p) {
   repeat_order(step, p, node);
 }
 
-// The replica is a primary already, and has long been if the conf file has named a replica. Else it is sent the usual order all the same, which saves the role in its conf file and
-// disconnects clients that still consider it a replica.
+// The new primary must still save its role and disconnect clients that consider it a replica. Neither is needed if our
+// config file merely named one of its replicas as the primary.
 void Promotion::complete_handover(Step& step, MonitoredPrimary& p) {
   FailoverWriter::failover(p).handover = Handover{};
   Node& promoted = *p.failover->promoted;
-  if (promoted.command.up() && p.seen_as_primary) repeat_order(step, p, promoted);
+  if (promoted.command.up() && p.seen_as_primary) orders_.confirm_takeover(step, p, promoted);
   put_in_force(step, p);
 }
 

@@ -7,7 +7,7 @@
 namespace holdfast::sentinel {
 
 RequestId RoleOrders::send(Step& step, const MonitoredPrimary& p, Node& node, Endpoint target,
-                           std::shared_ptr<const StrictTerms> strict) {
+                           std::shared_ptr<const StrictTerms> strict, bool already_primary) {
   const RoleExtras extras = extras_for(p, node);
   if (extras.close_clients) node.command.closed_by_order = step.now;
   // A plain SLAVEOF NO ONE drops the group ID, and a plain SLAVEOF lets a replica sync from whatever is at that address.
@@ -28,12 +28,17 @@ RequestId RoleOrders::send(Step& step, const MonitoredPrimary& p, Node& node, En
                                               .extras = extras,
                                               .renames = p.settings.renames,
                                               .strict = std::move(strict),
-                                              .group = std::move(group)},
+                                              .group = std::move(group),
+                                              .already_primary = already_primary},
                                       p.id);
 }
 
 RequestId RoleOrders::promote(Step& step, const MonitoredPrimary& p, Node& node) {
   return send(step, p, node, Endpoint{});
+}
+
+void RoleOrders::confirm_takeover(Step& step, const MonitoredPrimary& p, Node& node) {
+  send(step, p, node, Endpoint{}, nullptr, !is_unconfirmed(node.info));  // A restarted node still needs the promotion.
 }
 
 RequestId RoleOrders::follow_primary(Step& step, const MonitoredPrimary& p, Node& node) {

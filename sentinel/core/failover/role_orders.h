@@ -14,9 +14,12 @@ class RoleOrders {
  public:
   explicit RoleOrders(Connections& connections) : connections_(connections) {}
 
-  // Both orders are sent after this event's save, because they rely on a vote or a configuration.
+  // These orders are sent after this event's save, because they rely on a vote or a configuration.
   RequestId promote(Step& step, const MonitoredPrimary& p, Node& node);
   RequestId follow_primary(Step& step, const MonitoredPrimary& p, Node& node);
+  // Like promote(), but for a node that has taken over already. It sends no SLAVEOF NO ONE, which could arrive after the
+  // next handover and create a second primary.
+  void confirm_takeover(Step& step, const MonitoredPrimary& p, Node& node);
 
   // Has the node copy the data of another member, whose own link may be down.
   void catch_up(Step& step, const MonitoredPrimary& p, Node& node, const Node& source);
@@ -39,7 +42,7 @@ class RoleOrders {
 
  private:
   RequestId send(Step& step, const MonitoredPrimary& p, Node& node, Endpoint target,
-                 std::shared_ptr<const StrictTerms> strict = nullptr);
+                 std::shared_ptr<const StrictTerms> strict = nullptr, bool already_primary = false);
 
   Connections& connections_;
 };

@@ -103,6 +103,12 @@ sentinel::Reply DataNode::role() const {
 std::vector<sentinel::Reply> DataNode::change_role(const sentinel::Request& request, RandomSource& random,
                                                    Instant now) {
   using sentinel::Reply;
+  const Reply queued = Reply::status("QUEUED");
+  if (request.already_primary) {
+    save_role();
+    const Reply results = Reply::array({Reply::status("OK"), Reply::number(0), Reply::number(0)});
+    return {Reply::status("OK"), queued, queued, queued, results, role()};
+  }
   const Endpoint& target = request.target;
   Reply changed = Reply::status("OK");
   if (handing_over.phase != HandingOver::Phase::none) {
@@ -117,7 +123,6 @@ std::vector<sentinel::Reply> DataNode::change_role(const sentinel::Request& requ
     link_down_since = now;
   }
   save_role();
-  const Reply queued = Reply::status("QUEUED");
   return {Reply::status("OK"),
           queued,
           queued,

@@ -115,8 +115,12 @@ void World::serve_node(DataNode& node, const ClientLink& client, const sentinel:
       tell_sentinels(node, request.request.text);
       return reply(node, client, request.id, {Reply::number(1)});
     case Kind::change_role: {
-      note("{} is told by s{} to follow {}", node.address.host, client.sentinel,
-           request.request.target.host.empty() ? "no one" : request.request.target.host);
+      if (request.request.already_primary) {
+        note("{} is told by s{} to save its role", node.address.host, client.sentinel);
+      } else {
+        note("{} is told by s{} to follow {}", node.address.host, client.sentinel,
+             request.request.target.host.empty() ? "no one" : request.request.target.host);
+      }
       if (request.request.target.host.empty()) {
         invariants_->promoted(client.sentinel, group_name(node.address), node);
         node.foreign = false;  // by one that cannot know better: it is the group's now

@@ -29,7 +29,8 @@ struct HandoverTest : testing::Test {
   size_t promotions(const Endpoint& address) {
     size_t n = 0;
     for (const Request& request : harness.server(address).received) {
-      n += request.kind == Request::Kind::change_role && request.target.host.empty() ? 1 : 0;
+      n +=
+          request.kind == Request::Kind::change_role && request.target.host.empty() && !request.already_primary ? 1 : 0;
     }
     return n;
   }
@@ -65,7 +66,15 @@ TEST_F(HandoverTest, ThePrimaryHandsOverAndTheConfigurationFollowsAtOnce) {
 TEST_F(HandoverTest, BothNodesWriteTheirNewRoleDownAndDropTheirClients) {
   ASSERT_EQ(failover({.target = kReplica1}), "OK");
   ASSERT_TRUE(until("+failover-end master"));
-  EXPECT_EQ(promotions(kReplica1), 1u);
+  ASSERT_EQ(harness.server(kReplica1).count(Request::Kind::change_role), 1U);
+  const std::vector<std::vector<std::string>> expected{{"MULTI"},
+                                                       {"CONFIG", "REWRITE"},
+                                                       {"CLIENT", "KILL", "TYPE", "normal"},
+                                                       {"CLIENT", "KILL", "TYPE", "pubsub"},
+                                                       {"EXEC"},
+                                                       {"ROLE"}};
+  EXPECT_EQ(commands_of(*harness.server(kReplica1).last(Request::Kind::change_role)), expected)
+      << "A late SLAVEOF NO ONE would undo the next handover.";
   const Request* order = harness.server(kPrimary).last(Request::Kind::change_role);
   ASSERT_TRUE(order);
   EXPECT_EQ(order->target, kReplica1);
