@@ -172,15 +172,19 @@ def test_a_slow_receiver_costs_the_donor_little_memory_and_does_not_block_its_sa
         paris, virginia = start_diverged(sites)
         pipeline(paris.primary, [("SETRANGE", f"filler:{number}", 50_000, "x") for number in range(2000)])
         samples = [paris.primary.info("memory")["used_memory"]]
-        virginia.relays["paris"][0].flowing.clear()
+        flowing = virginia.relays["paris"][0].flowing
+        flowing.clear()
         virginia("SITE", "JOIN", "paris")
 
         def written() -> bool:
             samples.append(paris.primary.info("memory")["used_memory"])
+            if len(samples) % 50 == 0:  # Lets one read through, because a silent link would time out during a slow snapshot.
+                flowing.set()
+                flowing.clear()
             return "Background RDB transfer terminated with success" in paris.primary.log()
 
-        poll(written, 30, "the snapshot has spilled to disk")
-        virginia.relays["paris"][0].flowing.set()
+        poll(written, 120, "the snapshot has spilled to disk")
+        flowing.set()
         sites.wait_linked()
         sites.wait_converged()
         assert max(samples) - samples[0] < 25 << 20
