@@ -18,6 +18,7 @@ constexpr int kAnswerLifetimeInAskPeriods = 5;
 
 void detect_node(Step& step, MonitoredPrimary& p, Node& node) {
   DownEvidence evidence{.silent_since = unexcused_since(p, node), .down_after = p.settings.down_after};
+  const bool is_taken = &node == p.node.get() && is_taken_by_stranger(step, p);
   if (&node == p.node.get() && p.is_strict()) {  // all else is for its record
     if (p.settings.fast_down && p.replicas_lost_it()) evidence.crashed_since = node.refused_since;
   } else if (&node == p.node.get()) {
@@ -27,7 +28,7 @@ void detect_node(Step& step, MonitoredPrimary& p, Node& node) {
     evidence.rebooted_since = node.rebooted_since;
     evidence.reboot_down_after = p.settings.reboot_down_after;
     if (p.settings.fast_down && p.replicas_lost_it()) evidence.crashed_since = node.refused_since;
-    if (is_taken_by_stranger(step, p)) evidence.taken_since = p.tenure.since;
+    if (is_taken) evidence.taken_since = p.tenure.since;
   }
   node.down_from = down_from(evidence);
   if (&node == p.node.get()) {

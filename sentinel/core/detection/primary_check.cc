@@ -27,10 +27,11 @@ bool may_have_group_data(const Step& step, const MonitoredPrimary& p) {
 }
 
 // A node without a group ID may be a backup that an operator has put back. One with an ID is another group's primary,
-// unless this sentinel's ID is out of date.
+// unless this sentinel's ID is out of date. In strict mode, the record shows whether it is a member.
 bool may_adopt(const Step& step, const MonitoredPrimary& p) {
   const NodeInfo& info = p.node->info;
   if (info.role != Role::primary || p.group.joined) return false;
+  if (p.is_strict()) return info.strict && info.strict->serves() && p.strict->record->has_voter(info.strict->copy);
   if (!p.has_other_group_id(info)) return !may_have_group_data(step, p);
   const auto agreeing =
       std::ranges::count_if(p.peers, [&](const auto& entry) { return entry.second.group_id == group_id_of(info); });

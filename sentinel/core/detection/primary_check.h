@@ -5,7 +5,8 @@
 
 namespace holdfast::sentinel {
 
-// Returns whether another group's node is at the primary's address. Adopts that node if the group has no other data left.
+// Returns whether another group's node is at the primary's address. Adopts that node if this sentinel's group ID
+// turns out to be wrong or, outside strict mode, if the group has no other data left.
 bool is_taken_by_stranger(Step& step, MonitoredPrimary& p);
 
 // Updates MonitoredPrimary::decision, and ends the doubts about a restarted primary. `failed` says whether the failure

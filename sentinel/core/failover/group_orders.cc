@@ -85,9 +85,9 @@ GroupTerms GroupOrders::terms_for(const Step& step, const MonitoredPrimary& p, c
 
 // An order that founds the group can arrive late, or its result can go unseen, while another node is promoted. With two
 // IDs, the old primary would then pass for another group's. So the ID follows from what all sentinels of this group know,
-// and no others do. A joined group adopts its majority's ID instead, and in strict mode a promotion founds no group.
+// and no others do. A joined group adopts its majority's ID instead.
 std::optional<RunId> GroupOrders::id_for_primary(const Step& step, const MonitoredPrimary& p) {
-  if (p.group.id || p.group.joined || p.speaks_strict()) return p.group.id;
+  if (p.group.id || p.group.joined) return p.group.id;
   RunId first_sentinel = step.setup.run_id;
   for (const auto& [id, view] : p.peers) first_sentinel = std::min(first_sentinel, id);
   std::set<Endpoint> members{p.node->address};

@@ -6,6 +6,7 @@
 #include <deque>
 
 #include "tests/unit/sentinel/core/harness.h"
+#include "tests/unit/sentinel/core/identity_lines.h"
 
 namespace holdfast::sentinel::test {
 namespace {
@@ -243,10 +244,6 @@ TEST_F(PrimaryChoice, ReleasingAHoldNeedsAMajorityEvenUnderATrustedPrimary) {
   EXPECT_FALSE(decide(group).may_discard);
   add(kReplica1, 150);
   EXPECT_TRUE(decide(group).may_discard);
-}
-
-std::string identity_lines(std::string_view state, const Identity& identity) {
-  return "role_state:" + std::string(state) + "\r\nidentity:" + text_of(identity) + "\r\n";
 }
 
 TEST(MemberInfo, IsReadOnlyWithAStateAndASoundIdentity) {

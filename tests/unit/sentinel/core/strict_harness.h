@@ -23,6 +23,7 @@ struct StrictNode {
   std::optional<uint64_t> generation{};  // empty: an older version
   std::optional<LastRecords> last_records{};
   uint64_t final_epoch = 0;
+  std::string identity{};  // more lines of its INFO
 
   std::string info() const {
     std::string text = "strict_state:" + state + "\r\nstrict_copy:" + copy.str() +
@@ -32,7 +33,7 @@ struct StrictNode {
     if (generation) text += "strict_generation:" + std::to_string(*generation) + "\r\n";
     if (last_records) text += "strict_last_records:" + text_of(*last_records) + "\r\n";
     if (final_epoch > 0) text += "final_strict_epoch:" + std::to_string(final_epoch) + "\r\n";
-    return text;
+    return text + identity;
   }
 };
 
