@@ -115,6 +115,7 @@ def test_a_file_must_fit_into_maxmemory(space: Workspace, policy: str) -> None:
         shutil.copy(node.folder / "dump.rdb", node.folder / "big.rdb")
         client.flushall()
         back_up_and_spoil(node)
+        poll(lambda: node.info("memory")["mem_clients_normal"] < 1 << 20, 20, "the query buffer of the MSET has been freed")
         client.config_set("maxmemory", "16mb")
         advice = re.search(r"nothing was restored. Raise maxmemory to more than (\d+)mb", refusal(node, "big.rdb"))
         assert advice and data_of(node) == MISTAKE
