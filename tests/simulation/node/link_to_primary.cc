@@ -59,6 +59,7 @@ std::optional<RunId> LinkToPrimary::voter_id() const {
 
 void LinkToPrimary::opened() {
   ++connect_number_;
+  source_incarnation_ = source_->incarnation;
   greeted_as_ = voter_id();
   run([this](Instant now, LinkActions& actions) {
     machine_.connected(now, node_.stream().resume_position(), actions, node_.role().wants_takeover(),
@@ -115,7 +116,7 @@ void LinkToPrimary::execute(std::string_view raw, std::span<const std::string_vi
 }
 
 void LinkToPrimary::check_source() const {
-  if (!source_->up || source_->group == node_.group) return;
+  if (!source_->is_alive(source_incarnation_) || source_->group == node_.group) return;
   node_.world().fail("{} replicates from {}, a node of another group", node_.name(), source_->name());
 }
 

@@ -67,6 +67,7 @@ class LinkToPrimary {
   node::StreamClassifier classifier_;
   Connection connection_ = 0;
   const HoldfastNode* source_ = nullptr;  // at the other end
+  uint64_t source_incarnation_ = 0;       // Its last bytes may arrive after another process has taken its address.
   std::string input_, payload_;
   std::optional<RunId> greeted_as_;
   int64_t acknowledged_ = -1;
