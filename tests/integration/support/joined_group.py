@@ -29,6 +29,12 @@ def guide_lines(*options):
     return "".join(re.search(rf"^{option} .*\n", text, re.M).group() for option in options)
 
 
+def keepers_in(state: dict) -> list[str]:
+    """Returns the keeper IDs of the membership record in a reply to SENTINEL MASTER."""
+    record = state.get("strict-record")
+    return record.split(":")[4].split(",") if record else []
+
+
 class PlacedServer(Server):
     def __init__(self, name, argv, folder, host, port):
         super().__init__(name, argv, folder, port)
@@ -190,6 +196,8 @@ class JoinedGroup:
             for member in members:
                 state, info = member.state(), member.replication()
                 if (state["num-slaves"], state["num-other-sentinels"]) != (len(members) - 1, len(members) - 1):
+                    return None
+                if self.strict and len(keepers_in(state)) != len(members):
                     return None
                 if member is not primary and (info.get("master_link_status"), info.get("master_host"), info.get("master_port")) != (
                     "up", *primary.node.address
