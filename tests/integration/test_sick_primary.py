@@ -71,10 +71,12 @@ def sick_reasons(group: Group) -> list[str]:
     return [e["reason"] for e in entries if (e["role"], e["trigger"], e["result"]) == ("leader", "sick", "success")]
 
 
-def wait_obstacle(group: Group, text: str) -> None:
+def wait_obstacle(group: Group, *texts: str) -> None:
+    """Waits until each sentinel has given one of these reasons against a handover."""
     for sentinel in group.sentinels:
         with PlainClient(sentinel.port) as client:
-            poll(lambda c=client: text in c("SENTINEL", "MASTER", group.name), 40, f"the sentinel reports that {text}", 0.1)
+            poll(lambda c=client: set(texts).intersection(c("SENTINEL", "MASTER", group.name)), 40,
+                 f"the sentinel reports that {' or '.join(texts)}", 0.1)
 
 
 @pytest.mark.parametrize("strict", [False, long(True)])
@@ -118,7 +120,8 @@ def test_shared_slowness_causes_no_handover_but_a_hung_disk_still_does(space: Wo
         with counting(space, group):
             for node in group.nodes:
                 disks.slow(node, 0.6)
-            wait_obstacle(group, "no replica is clearly healthier")
+            # A write that reaches the voters during an fsync waits for two of theirs, so they may count as the cause.
+            wait_obstacle(group, "no replica is clearly healthier", "the voters are slow, but still confirm writes")
             assert not any("+sick-handover" in sentinel.log() for sentinel in group.sentinels)
             disks.hang_at(group.primary, lambda: None)  # the counter is writing
             group.wait_new_primary(group.primary, 60)
