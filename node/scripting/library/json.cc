@@ -50,11 +50,17 @@ int set_number(Stack stack) {
   return 1;
 }
 
+// Negative numbers and NaN count as 0.
+int count_argument(Stack stack, int at) {
+  const double value = stack.number_argument(at);
+  return value > 0 ? static_cast<int>(std::min(value, 1e9)) : 0;
+}
+
 int set_sparse_array(Stack stack) {
   Json::Options& options = options_of(stack);
   if (stack.has_argument(1)) options.sparse_as_object = switch_argument(stack);
-  if (stack.has_argument(2)) options.sparse_ratio = static_cast<int>(std::clamp(stack.number_argument(2), 0.0, 1e9));
-  if (stack.has_argument(3)) options.sparse_from = static_cast<int>(std::clamp(stack.number_argument(3), 0.0, 1e9));
+  if (stack.has_argument(2)) options.sparse_ratio = count_argument(stack, 2);
+  if (stack.has_argument(3)) options.sparse_from = count_argument(stack, 3);
   stack.push(options.sparse_as_object);
   stack.push(static_cast<double>(options.sparse_ratio));
   stack.push(static_cast<double>(options.sparse_from));

@@ -110,6 +110,7 @@ TEST_F(ScriptLibraries, JsonOptionsHold) {
   EXPECT_EQ(run("cjson.encode_sparse_array(true) return cjson.encode({[20] = 1})"), "$8|{\"20\":1}|");
   EXPECT_EQ(run("cjson.encode_invalid_numbers(true) return cjson.encode({1/0})"), "$5|[inf]|");
   EXPECT_EQ(run("return {cjson.encode_sparse_array()}"), "*3|$-1|:2|:10|");
+  EXPECT_EQ(run("return {cjson.encode_sparse_array(false, 0/0, 0/0)}"), "*3|$-1|:0|:0|");
   // Depth may be allowed, the process's own stack stays.
   EXPECT_TRUE(run("cjson.decode_max_depth(1e9) return cjson.decode(string.rep('[', 1e6))").starts_with("-ERR "));
   EXPECT_TRUE(run("cjson.encode_max_depth(1e9) local a = {} a[1] = a return cjson.encode(a)").starts_with("-ERR "));
