@@ -11,7 +11,7 @@ void Resignation::refused(const HandoverRefusal& refusal) {
 Resignation::Step Resignation::poll(Instant now, const State& state) {
   if (state.replica) {
     if (!handed_over_at_) handed_over_at_ = now;
-    if (state.confirmed) return {.act = Act::end, .reason = "a replica has taken over"};
+    if (state.confirmed && !state.failing_over) return {.act = Act::end, .reason = "a replica has taken over"};
     if (now < *handed_over_at_ + kConfirmation || (state.may_succeed && now < deadline_)) return {};
     if (state.failing_over)
       return {.act = Act::end, .reason = "a replica was asked to take over, and has not answered"};

@@ -29,6 +29,7 @@ TEST_F(ResignationTest, EndsOnceTheNewRoleIsConfirmed) {
   EXPECT_EQ(poll(Millis(20)).act, Next::wait);
   EXPECT_EQ(poll(Millis(20), {.failing_over = true}).act, Next::wait);
   EXPECT_EQ(poll(Millis(20), {.replica = true, .failing_over = true}).act, Next::wait);
+  EXPECT_EQ(poll(Millis(20), {.replica = true, .failing_over = true, .confirmed = true}).act, Next::wait);
   EXPECT_EQ(poll(Millis(20), {.replica = true}).act, Next::wait);
   EXPECT_EQ(poll(Millis(20), {.replica = true, .confirmed = true}).act, Next::end);
 }

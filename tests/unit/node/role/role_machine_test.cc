@@ -105,6 +105,18 @@ TEST_F(RoleMachineTest, AHandoverPausesWritesUntilTheTargetHasTakenOver) {
   EXPECT_TRUE(role_.handover_confirmed());
 }
 
+TEST_F(RoleMachineTest, ANewEpochConfirmsAHandoverThatIsStillInProgress) {
+  start_as_primary();
+  ASSERT_EQ(order("GROUP - 3 - group -"), "OK");
+  hand_over();
+  ASSERT_EQ(order("GROUP - 3 - group -"), "OK");
+  EXPECT_FALSE(role_.handover_confirmed());
+  ASSERT_EQ(order("GROUP - 4 - group -"), "OK");
+  role_.takeover_progressed({.what = link_action::Takeover::What::followed});
+  env_.run_for(Nanos(0));
+  EXPECT_TRUE(role_.handover_confirmed());
+}
+
 TEST_F(RoleMachineTest, AHandoverEndsAtItsTimeoutIfNoReplicaCatchesUp) {
   start_as_primary();
   const RunId own = stream_.id();
