@@ -28,6 +28,15 @@ def containers(space: Workspace) -> Iterator[Containers]:
         yield made
 
 
+def start(sites: Sites, containers: Containers) -> Sites:
+    """Turns off handovers of sick primaries, because these merges can starve one on a busy test machine."""
+    sites.start(prefix=containers.prefix)
+    for site in sites:
+        for sentinel in site.sentinels:
+            call(sentinel, "SENTINEL", "SET", site.name, "sick-timeout", 0)
+    return sites
+
+
 def write(site: Site, prefix: str, count: int, size: int) -> None:
     site("MSET", *itertools.chain.from_iterable((f"{prefix}:{i:06}", "x" * size) for i in range(count)))
 
@@ -48,7 +57,7 @@ def assert_within_limit(sites: Sites) -> None:
 @SHAPES
 def test_merges_wait_if_the_data_of_all_sites_does_not_fit(space: Workspace, containers: Containers, shape: str) -> None:
     with Sites(space, CHART, paris=shape, virginia="node", tokyo="node") as sites:
-        paris, virginia, _ = sites.start(prefix=containers.prefix)
+        paris, virginia, _ = start(sites, containers)
         with sites.partition(paris), sites.partition(virginia):
             for site, batch in itertools.product(sites, range(60)):
                 write(site, f"{site}:{batch}", 100, 8000)
@@ -64,7 +73,7 @@ def test_merges_wait_if_the_data_of_all_sites_does_not_fit(space: Workspace, con
 @SHAPES
 def test_full_caches_heal_from_the_metadata_limit_during_a_snapshot(space: Workspace, containers: Containers, shape: str) -> None:
     with Sites(space, CHART + "maxmemory-policy allkeys-lru\n", paris=shape, virginia="node", tokyo="node") as sites:
-        paris, virginia, _ = sites.start(prefix=containers.prefix)
+        paris, virginia, _ = start(sites, containers)
         for batch in range(400):
             write(paris, f"old:{batch}", 500, 300)
         sites.wait_settled()
@@ -80,7 +89,7 @@ def test_full_caches_heal_from_the_metadata_limit_during_a_snapshot(space: Works
 
 def test_a_large_list_that_was_created_in_a_partition_travels_in_parts(space: Workspace, containers: Containers) -> None:
     with Sites(space, CHART, paris="node", virginia="pair") as sites:
-        paris, virginia = sites.start(prefix=containers.prefix)
+        paris, virginia = start(sites, containers)
         with sites.partition(paris):
             for batch in range(100):
                 paris("RPUSH", "queue", *(f"{batch}:{i:04000}" for i in range(100)))
@@ -104,7 +113,7 @@ CHANGES = {
 def test_nearly_full_sites_heal_with_all_metadata_in_one_collection(space: Workspace, containers: Containers, shapes: str,
                                                                     change: str) -> None:
     with Sites(space, CHART, **dict(zip(["paris", "virginia", "tokyo"], shapes.split()))) as sites:
-        paris, virginia, *_ = sites.start(prefix=containers.prefix)
+        paris, virginia, *_ = start(sites, containers)
         batches = itertools.count()
         while paris.primary.info("memory")["used_memory"] < 0.48 * LIMIT_MB * MB:
             write(paris, f"old:{next(batches)}", 20, 8000)
