@@ -276,7 +276,7 @@ Result<std::string> RoleMachine::obey(const GroupOrder& order) {
   const auto former_epoch = membership_.group_epoch();
   if (auto obeyed = membership_.obey(order); !obeyed) return std::unexpected(obeyed.error());
   // The leader may learn of a takeover before this node does. FAILOVER then refuses the REPLICAOF that would confirm it.
-  if (failing_over() && is_replica() && membership_.group_epoch() > former_epoch) confirmed_ = true;
+  if (is_replica() && membership_.group_epoch() > former_epoch) confirmed_ = true;
   if (strict_.greeting().has_value() != offered_vote) (void)env_.links.kill_primary_link();  // to repeat the handshake
   // A sentinel cannot compare this node with replicas that have no identity, and they would not hold against it.
   if (recovering() && !recovery_.needs_pong()) (void)transition({RoleState::primary, RoleCause::recovery});

@@ -117,6 +117,15 @@ TEST_F(RoleMachineTest, ANewEpochConfirmsAHandoverThatIsStillInProgress) {
   EXPECT_TRUE(role_.handover_confirmed());
 }
 
+TEST_F(RoleMachineTest, TheFirstEpochOfANewGroupConfirmsAFinishedHandover) {
+  start_as_primary();
+  hand_over();
+  role_.takeover_progressed({.what = link_action::Takeover::What::followed});
+  env_.run_for(Nanos(0));
+  ASSERT_EQ(order("GROUP " + kSavedId.str() + " 1 - group -"), "OK");
+  EXPECT_TRUE(role_.handover_confirmed());
+}
+
 TEST_F(RoleMachineTest, AHandoverEndsAtItsTimeoutIfNoReplicaCatchesUp) {
   start_as_primary();
   const RunId own = stream_.id();
