@@ -30,6 +30,7 @@ def pytest_addoption(parser):
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "ours: needs something that only Holdfast has")
+    config.addinivalue_line("markers", "jemalloc: depends on how jemalloc uses memory, so it is skipped with other allocators")
     config.addinivalue_line("markers", "ci: runs only in CI and in the long tier")
     config.addinivalue_line("markers", "long: runs only in the long tier")
     config.addinivalue_line("markers", "undivided: depends on other tests of its file, so --part puts all of them in part 1")
@@ -53,6 +54,18 @@ def kind(request):
 def _only_ours(request):
     if request.node.get_closest_marker("ours") and request.config.getoption("--kind") == harness.REDIS:
         pytest.skip("Redis does not have this")
+
+
+@pytest.fixture(scope="session")
+def allocator(kind: str) -> str:
+    with harness.Workspace(kind) as workspace:
+        return workspace.node("node").info("memory")["mem_allocator"]
+
+
+@pytest.fixture(autouse=True)
+def _only_with_jemalloc(request: pytest.FixtureRequest) -> None:
+    if request.node.get_closest_marker("jemalloc") and not request.getfixturevalue("allocator").startswith("jemalloc"):
+        pytest.skip("this build does not use jemalloc")
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -7,10 +7,9 @@ from harness import Workspace
 pytestmark = pytest.mark.ours
 
 
+@pytest.mark.jemalloc
 def test_slabs_of_small_values_have_about_64_kb(space: Workspace) -> None:
     node = space.node("node", "enable-debug-command yes\n")
-    if not node.info("memory")["mem_allocator"].startswith("jemalloc"):
-        pytest.skip("this build does not use jemalloc")
     with node.client() as client:
         def ask(name: str) -> int:
             return client.execute_command("DEBUG", "MALLCTL", f"arenas.{name}")

@@ -116,6 +116,7 @@ def test_lazyfree_options_are_obeyed(space, option, change):
             assert node.info()["lazyfreed_objects"] == 0
 
 
+@pytest.mark.jemalloc
 def test_memory_is_compacted_after_deletes(space):
     # With its default share of a few percent, compaction takes more than a minute on a busy machine.
     share = "active-defrag-cycle-min 75\nactive-defrag-cycle-max 75\n"
@@ -124,8 +125,6 @@ def test_memory_is_compacted_after_deletes(space):
     no_slow_log = "slowlog-log-slower-than -1\n"
     node = space.node("node", f'save ""\nactivedefrag no\nactive-defrag-ignore-bytes 1mb\n{share}{no_slow_log}')
     client = node.client(timeout=30)
-    if not node.info()["mem_allocator"].startswith("jemalloc"):
-        pytest.skip("the sanitizers' builds have no jemalloc")
 
     def value(i):
         return str(i) * (1 + i % 160)

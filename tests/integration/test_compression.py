@@ -48,6 +48,7 @@ def test_it_is_switched_on_in_a_running_node_and_redis_gets_the_same_data(space)
     poll(lambda: redis_server.cli("DEBUG", "DIGEST") == digest, 30, "redis-server has the same data")
 
 
+@pytest.mark.jemalloc
 def test_a_full_cache_loses_no_key_to_the_training(space):
     node = space.node("node", CONF + "maxmemory-policy allkeys-lru\n")
     fill(node)

@@ -1,13 +1,12 @@
 """A crash report reaches the log file, because `daemonize yes` discards standard error."""
 
-import pathlib
 import re
 import resource
 import signal
 
 import pytest
 
-from harness import Workspace, free_port, poll
+from harness import Workspace, free_port, poll, sanitized
 
 pytestmark = pytest.mark.ours
 
@@ -15,7 +14,7 @@ pytestmark = pytest.mark.ours
 @pytest.mark.parametrize("role", ["node", "sentinel", "proxy"])
 def test_the_report_is_in_the_current_log_file(space: Workspace, role: str) -> None:
     program = space.binary("node" if role == "node" else "sentinel")
-    if re.search(rb"__[at]san_init", pathlib.Path(program).read_bytes()):
+    if sanitized():
         pytest.skip("the sanitizers have their own crash handlers")
     conf, log = space.folder / "server.conf", space.folder / "logfile"
     proxy = f"proxy-group g\nproxy-sentinel 127.0.0.1 {free_port()}\n" if role == "proxy" else ""

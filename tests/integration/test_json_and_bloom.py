@@ -141,6 +141,7 @@ def test_a_snapshot_under_writes_has_the_values_of_its_start(space, node, client
     assert (contents(restored), restored("DEBUG DIGEST")) == before
 
 
+@pytest.mark.jemalloc
 def test_loading_a_document_does_not_keep_its_text_in_memory(space, node, client, connect):
     element = json.dumps([{"n" * 60: 1}] * 10_000)
     client("JSON.SET huge $ []")
@@ -316,11 +317,10 @@ def test_only_large_values_are_freed_in_the_background(node, connect):
 
 
 @pytest.mark.parametrize(("value", "count"), [(Document("", 2), 8000), (Document("", 500), 200), (Filter("", 100), 4000)], ids=str)
+@pytest.mark.jemalloc
 def test_defragmentation_moves_them_unchanged(space, connect, value, count):
     node = space.node("node", f"{NODE_CONF}activedefrag no\nactive-defrag-ignore-bytes 1\nactive-defrag-threshold-lower 1\n"
                       "active-defrag-cycle-min 75\nactive-defrag-cycle-max 75\n")
-    if not node.info()["mem_allocator"].startswith("jemalloc"):
-        pytest.skip("the sanitizers' builds have no jemalloc")
     client = connect(node)
     command, _, *arguments = value.create()
     client("EVAL", f"for key = 1, {count} do redis.call('{command}', key, unpack(ARGV)) end", 0, *arguments)

@@ -17,7 +17,7 @@ from harness import Server, Workspace, free_port, patience, poll, rewrites_done,
 from hosts import available
 from memory_limit import limited, peak_resident
 
-pytestmark = [pytest.mark.ours, pytest.mark.skipif(bool(available()), reason=available() or "")]
+pytestmark = [pytest.mark.ours, pytest.mark.jemalloc, pytest.mark.skipif(bool(available()), reason=available() or "")]
 LIMIT_MB = int(os.environ.get("HOLDFAST_CONTAINER_MB", 1024 if tiers.LONG else 256))
 LIMIT = LIMIT_MB << 20
 CACHE = "maxmemory-policy allkeys-lru\n"

@@ -10,11 +10,10 @@ from harness import Workspace
 pytestmark = pytest.mark.ours
 
 
+@pytest.mark.jemalloc
 def test_each_new_page_of_keys_faults_only_once(space: Workspace) -> None:
     """A page that is read before its first write faults twice, which slows down loading by a quarter."""
     with space.node("node", 'save ""\nenable-debug-command yes\n').client() as client:
-        if not client.info("memory")["mem_allocator"].startswith("jemalloc"):
-            pytest.skip("the sanitizers' builds have no jemalloc")
         stat = pathlib.Path(f"/proc/{client.info('server')['process_id']}/stat")
 
         def minor_faults() -> int:

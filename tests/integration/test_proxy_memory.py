@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from certificates import Certificates
-from harness import Group, poll
+from harness import Group, poll, sanitized
 from proxies import PlainClient, encode, proxy_metrics, start_proxy
 from proxy_site import NO_FILES, Site
 from tiers import long
@@ -33,7 +33,7 @@ def make_site(space, request):
 def expect_peak_below(process, limit):
     """Sanitizers keep freed memory, so the limit does not apply to them."""
     proc = pathlib.Path(f"/proc/{process.pid}")
-    if not re.search(r"lib[at]san", (proc / "maps").read_text()):
+    if not sanitized():
         assert int(re.search(r"VmHWM:\s*(\d+)", (proc / "status").read_text())[1]) * 1024 < limit
 
 

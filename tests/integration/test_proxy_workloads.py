@@ -16,7 +16,7 @@ import pytest
 
 import tiers
 from differential import Bare
-from harness import Group, Workspace, patience, poll
+from harness import Group, Workspace, patience, poll, sanitized
 from proxies import ScriptedSentinel, start_proxy
 
 pytestmark = pytest.mark.ours
@@ -176,7 +176,7 @@ class Outcome:
 
 def resident_peak(node):
     """Unlike the node's own peak, this includes brief spikes. It is 0 under a sanitizer, whose allocator keeps freed memory."""
-    if not node.info("memory")["mem_allocator"].startswith("jemalloc"):
+    if sanitized():
         return 0
     return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{node.pid}/status").read_text())[1]) * KB
 

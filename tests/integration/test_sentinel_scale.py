@@ -161,7 +161,6 @@ def test_an_overloaded_sentinel_fails_over_only_dead_primaries(monkeypatch):
         nodes = FakeNodes(stack)
         monkeypatch.setenv("LD_PRELOAD", str(harness.BIN / "libbench_slow_fsync.so"))
         monkeypatch.setenv("BENCH_FSYNC_DELAY_US", "70000")
-        monkeypatch.setenv("ASAN_OPTIONS", "verify_asan_link_order=0", prepend=":")
         sentinel = start_sentinel(stack.enter_context(Workspace()), nodes, HOLDFAST, 2000)
         wait_settled(sentinel)
 

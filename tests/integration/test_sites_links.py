@@ -235,8 +235,7 @@ def test_writes_from_a_clock_that_is_ahead_wait(space: Workspace) -> None:
     with Sites(space) as sites, offset.open("r+b", buffering=0) as file:
         paris, virginia = sites
         paris.start()
-        virginia.start(env={"LD_PRELOAD": str(BIN / "libfaulty_clock.so"), "FAULTY_CLOCK": str(offset),
-                            "ASAN_OPTIONS": "verify_asan_link_order=0"})
+        virginia.start(env={"LD_PRELOAD": str(BIN / "libfaulty_clock.so"), "FAULTY_CLOCK": str(offset)})
         sites.wait_linked()
         file.write(struct.pack("q", 3600))
         paris.primary.wait_log("clock is ahead by more than site-max-clock-skew")

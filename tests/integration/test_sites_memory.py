@@ -14,7 +14,7 @@ from hosts import available
 from memory_limit import Containers, peak_resident
 from sites import Site, Sites, call
 
-pytestmark = [pytest.mark.ours, pytest.mark.long, pytest.mark.skipif(bool(available()), reason=available() or "")]
+pytestmark = [pytest.mark.ours, pytest.mark.jemalloc, pytest.mark.long, pytest.mark.skipif(bool(available()), reason=available() or "")]
 
 MB = 1 << 20
 LIMIT_MB = 128

@@ -294,7 +294,7 @@ def test_a_site_whose_clock_is_behind_expires_keys_by_its_peers_time(space: Work
     offset.write_bytes(struct.pack("q", -3600))
     with Sites(space, "site-max-clock-skew 7200000\n") as sites:
         paris, virginia = sites
-        paris.start(env={"LD_PRELOAD": str(BIN / "libfaulty_clock.so"), "FAULTY_CLOCK": str(offset), "ASAN_OPTIONS": "verify_asan_link_order=0"})
+        paris.start(env={"LD_PRELOAD": str(BIN / "libfaulty_clock.so"), "FAULTY_CLOCK": str(offset)})
         virginia.start()
         sites.wait_linked()
         pipeline(virginia.entry, commands(f"SET expired 1 PX 1; {TICK}; SET theirs 1 EX 1000"))

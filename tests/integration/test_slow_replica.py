@@ -10,7 +10,7 @@ import time
 
 import pytest
 from faulty_disk import Disk
-from harness import REDIS, poll
+from harness import REDIS, poll, sanitized
 from line import Line
 
 MB = 1 << 20
@@ -123,7 +123,7 @@ def test_a_replica_slower_than_the_writes_does_not_start_over(space):
         assert primary.info("stats")["sync_full"] == 1
         assert primary.info("stats")["sync_partial_ok"] == 0
         assert primary.info("replication")["repl_spill_bytes"] == 0
-        assert peak.extra < 96 * MB, f"{peak.extra >> 20} MB"
+        assert sanitized() or peak.extra < 96 * MB, f"{peak.extra >> 20} MB"
 
 
 @pytest.mark.ours
@@ -153,7 +153,7 @@ def test_the_stream_of_a_long_full_sync_is_on_disk(space):
             poll(lambda: primary.info("replication")["connected_slaves"] == 1, 10, "the replica asks")
             write(client, 60)
         assert peak.spilled > 20 * MB
-        assert peak.extra < 64 * MB, f"{peak.extra >> 20} MB"
+        assert sanitized() or peak.extra < 64 * MB, f"{peak.extra >> 20} MB"
         link.limit(None)
         wait_up(replica)
         wait_equal(primary, replica)
@@ -184,7 +184,7 @@ def test_a_streamed_snapshot_that_a_replica_takes_slowly_keeps_nothing_in_memory
             assert replica.info("replication")["master_sync_in_progress"] == 1, "too late to tell anything"
             link.limit(None)
             wait_up(replica)
-        assert peak.extra < 64 * MB, f"{peak.extra >> 20} MB"
+        assert sanitized() or peak.extra < 64 * MB, f"{peak.extra >> 20} MB"
         wait_equal(primary, replica)
 
 

@@ -59,11 +59,10 @@ def bytes_per_key(client, shape, size):
     return round((before - after) / keys)
 
 
+@pytest.mark.jemalloc
 def test_small_collections_take_no_more_memory_than_on_the_peers(space):
     conf = 'save ""\n'
     ours = space.node("ours", conf, kind=HOLDFAST)
-    if not ours.info()["mem_allocator"].startswith("jemalloc"):
-        pytest.skip("the sanitizers' builds have no jemalloc")
     peers = [space.node(name.split("=")[0], conf, argv0=newer_server(name)) for name in ("redis=8.8.0", "valkey=9.1.0")]
     clients = [Bare(server.port) for server in (ours, *peers)]
     for client in clients:  # the first call of a command allocates its statistics

@@ -6,7 +6,7 @@ import time
 import pytest
 
 import harness
-from harness import SLOW, poll
+from harness import SLOW, poll, sanitized
 
 
 @pytest.fixture(params=["node", "sentinel"])
@@ -57,5 +57,5 @@ def test_a_client_that_neither_logs_in_nor_reads_is_ended(server):
             return False
 
         poll(ended, 20, "it is ended", interval=0)
-    assert resident(server) - before < 20
+    assert sanitized() or resident(server) - before < 20
     server.wait_log("overcoming of output buffer limits")

@@ -97,7 +97,6 @@ class Instance(Member):
         if all(layer.exists() for layer in LAYERS) and programs != REDIS:
             self.preload()
             self.environment["FAULTY_DISK_ROOT"] = str(self.data.resolve())
-            self.environment["ASAN_OPTIONS"] = "detect_leaks=1:abort_on_error=0:verify_asan_link_order=0"
         if not self.conf.exists():
             self.regenerate()
 

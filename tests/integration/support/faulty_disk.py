@@ -73,7 +73,6 @@ class Disk:
             "FAULTY_DISK_JOURNAL": str(self.journal),
             "FAULTY_DISK_RULES": str(self.rules_path),
             "FAULTY_DISK_KERNEL": str(self.kernel),
-            "ASAN_OPTIONS": "detect_leaks=1:abort_on_error=0:verify_asan_link_order=0",
         }
         argv = [self.space.binary("node"), path, "--port", self.port, "--dir", self.data]
         server = Server(f"{self.name}-{self.starts}", argv, self.home, self.port, env=environment, start_new_session=True)

@@ -55,6 +55,13 @@ def time_limit(holds, message="a time limit was missed"):
     assert holds or not TIME_LIMITS, message
 
 
+@functools.cache
+def sanitized() -> bool:
+    """Returns whether the programs were built with a sanitizer. Its allocator replaces jemalloc, and keeps freed memory resident."""
+    node = BIN / "holdfast-node"
+    return node.exists() and bool(re.search(rb"__[at]san_init", node.read_bytes()))
+
+
 def patience(seconds):
     """Returns how long to wait for something that should happen within `seconds`.
 
@@ -134,7 +141,8 @@ class Process:
         self.log_path = self.folder / f"{name}.log"
         self.expected_signals = set()
         environment = dict(os.environ, LC_ALL="C.UTF-8")
-        environment.setdefault("ASAN_OPTIONS", "detect_leaks=1:abort_on_error=0")
+        # Without verify_asan_link_order=0, AddressSanitizer refuses to start with the libraries that tests preload.
+        environment["ASAN_OPTIONS"] = "detect_leaks=1:abort_on_error=0:verify_asan_link_order=0:" + environment.get("ASAN_OPTIONS", "")
         environment.setdefault("TSAN_OPTIONS", "second_deadlock_stack=1")
         environment.update(env or {})
         program = str(popen.get("executable") or self.argv[0])

@@ -26,7 +26,6 @@ class SickDisk:
             "FAULTY_DISK_ROOT": str(directory.resolve()),
             "FAULTY_DISK_JOURNAL": "/dev/null",
             "FAULTY_DISK_RULES": str(self.rules_path),
-            "ASAN_OPTIONS": "detect_leaks=1:abort_on_error=0:verify_asan_link_order=0",
         }
         self.heal()
 

@@ -9,8 +9,7 @@ class WrongClock:
     def __init__(self, space: Workspace) -> None:
         self.path = space.subfolder("clock") / "offset"
         self.path.write_bytes(bytes(8))
-        self.env = {"LD_PRELOAD": str(BIN / "libfaulty_clock.so"), "FAULTY_CLOCK": str(self.path),
-                    "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        self.env = {"LD_PRELOAD": str(BIN / "libfaulty_clock.so"), "FAULTY_CLOCK": str(self.path)}
 
     def set_ahead(self, seconds: int) -> None:
         with self.path.open("r+b") as file:
