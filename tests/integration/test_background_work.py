@@ -54,6 +54,7 @@ def test_idle_node_wakes_up_no_more_than_hz_asks_for(space):
     assert switches() - before <= (time.monotonic() - begin) * 10 * 4
 
 
+@pytest.mark.jemalloc
 def test_no_thread_of_an_idle_node_keeps_it_from_ending(space):
     """A process ends with its last thread, and one at SCHED_IDLE gets no time where others fill the processors."""
     node = space.node("node", 'save ""\n')

@@ -9,7 +9,7 @@ import time
 import pytest
 from certificates import Certificates
 from deployments import PREVIOUS
-from harness import Group, Server, Workspace, poll
+from harness import Group, Server, Workspace, poll, sanitized
 from proxies import PlainClient, proxy_metrics, start_proxy
 from proxy_site import PASSWORD, Site
 
@@ -137,6 +137,7 @@ def test_a_slow_request_whose_result_the_successor_has_gets_its_reply(site: Site
     assert [client.read() for _ in range(4)][3][0] == 1 and client("GET n") == "1"
 
 
+@pytest.mark.skipif(sanitized(), reason="the sanitizers have their own crash handlers")
 def test_a_request_that_crashes_the_primary_is_not_sent_again(site: Site) -> None:
     client, old = site.client(), site.primary
     site.wait_replicated()

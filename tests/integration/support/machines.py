@@ -10,7 +10,7 @@ import re
 import subprocess
 
 import hosts
-from harness import ROOT, SLOW
+from harness import ROOT, SLOW, sanitized
 
 
 def available():
@@ -37,6 +37,8 @@ class Machine(hosts.Namespace):
         self.pid = int(line)
         self._fd = os.open(f"/proc/{self.pid}/ns/net", os.O_RDONLY)
         self.root = pathlib.Path(f"/proc/{self.pid}/root")
+        if sanitized():  # LeakSanitizer needs ptrace(2), which the services' sandbox forbids.
+            self.run("systemctl set-environment ASAN_OPTIONS=detect_leaks=0")
 
     def run(self, commands, seconds=180, check=True):
         """What a root shell prints when somebody pastes these commands. A command that fails ends them."""
