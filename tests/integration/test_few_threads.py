@@ -23,7 +23,8 @@ def start(space, conf, threads=None):
         if threads:
             resource.setrlimit(resource.RLIMIT_NPROC, (threads, resource.getrlimit(resource.RLIMIT_NPROC)[1]))
 
-    return space.node("node", conf, user=USER, group=USER, extra_groups=[], preexec_fn=limit)
+    env = {"ASAN_OPTIONS": "detect_leaks=0"} if threads else {}  # LeakSanitizer needs a thread of its own.
+    return space.node("node", conf, env=env, user=USER, group=USER, extra_groups=[], preexec_fn=limit)
 
 
 @pytest.mark.parametrize("conf", ["save 3600 1\n", 'save ""\nappendonly yes\nappendfsync always\n',

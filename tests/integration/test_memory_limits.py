@@ -48,7 +48,7 @@ def test_the_limit_holds_under_load_and_the_replica_follows(space, policy):
     def load(number):
         try:
             with primary.client() as client:
-                for batch in range(int(300 / SLOW)):
+                for batch in range(300):
                     pipeline = client.pipeline(transaction=False)
                     for i in range(100):
                         pipeline.set(f"key:{number}:{batch}:{i}", "x" * (i * 10 % 900), ex=10_000 + batch)

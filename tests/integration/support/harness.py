@@ -37,6 +37,9 @@ HOLDFAST, REDIS = "holdfast", "redis"
 os.environ["PATH"] = f"{ROOT / 'build/reference-redis'}:{os.environ['PATH']}"
 REDIS_SERVER, REDIS_SENTINEL = (shutil.which(name) or name for name in ("redis-server", "redis-sentinel"))
 
+# Without verify_asan_link_order=0, AddressSanitizer refuses to start with the libraries that tests and benchmarks preload.
+os.environ["ASAN_OPTIONS"] = "detect_leaks=1:abort_on_error=0:verify_asan_link_order=0:" + os.environ.get("ASAN_OPTIONS", "")
+
 redis_py.adapt()
 
 SANITIZER_REPORT = re.compile(
@@ -141,8 +144,6 @@ class Process:
         self.log_path = self.folder / f"{name}.log"
         self.expected_signals = set()
         environment = dict(os.environ, LC_ALL="C.UTF-8")
-        # Without verify_asan_link_order=0, AddressSanitizer refuses to start with the libraries that tests preload.
-        environment["ASAN_OPTIONS"] = "detect_leaks=1:abort_on_error=0:verify_asan_link_order=0:" + environment.get("ASAN_OPTIONS", "")
         environment.setdefault("TSAN_OPTIONS", "second_deadlock_stack=1")
         environment.update(env or {})
         program = str(popen.get("executable") or self.argv[0])
