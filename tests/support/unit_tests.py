@@ -14,7 +14,7 @@ import tempfile
 import xml.etree.ElementTree
 
 SHARDS = 2
-TIMEOUT = 900
+TIMEOUT = round(900 * float(os.environ.get("HOLDFAST_SLOW", "1")))
 
 
 def run(binary: pathlib.Path, shard: int, skip: str, folder: pathlib.Path) -> tuple[list[xml.etree.ElementTree.Element], str]:
