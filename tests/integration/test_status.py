@@ -1,6 +1,7 @@
 """holdfast-sentinel --status: what an operator sees of a group on the terminal, whatever state it is in."""
 
 import fcntl
+import itertools
 import json
 import os
 import pty
@@ -162,9 +163,11 @@ def test_what_else_may_be_asked_by_mistake(space):
 
 
 def test_a_hundred_groups_live_on_a_terminal_of_80_columns(space):
-    node = space.node("node", 'save ""\n')
+    # Groups that share a node receive each other's hello messages. With a single node, that overloads a sanitized sentinel.
+    nodes = [space.node(f"node{number}", 'save ""\n') for number in range(5)]
     names = [f"group-{number:03}" for number in range(99)] + ["a-name-that-is-longer-than-anybody-would-choose"]
-    conf = "".join(f"sentinel monitor {name} 127.0.0.1 {node.port} 1\nsentinel down-after-milliseconds {name} 500\n" for name in names)
+    conf = "".join(f"sentinel monitor {name} 127.0.0.1 {node.port} 1\nsentinel down-after-milliseconds {name} {int(500 * SLOW)}\n"
+                   for name, node in zip(names, itertools.cycle(nodes)))
     sentinel = space.sentinel("sentinel", conf)
     screen, terminal = pty.openpty()
     fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 80, 0, 0))
@@ -189,7 +192,8 @@ def test_a_hundred_groups_live_on_a_terminal_of_80_columns(space):
     assert len(lines) <= 24
     plain = [re.sub(r"\x1b\[[\d;?]*[a-zA-Z]", "", line) for line in lines]
     assert max(map(len, plain)) <= 80 and plain[3].startswith("a-name-that-is-longer...")
-    node.kill()
+    for node in nodes:
+        node.kill()
     poll(lambda: picture("100 groups: 100 NOT WRITABLE"), 15, "the change is shown")
     watch.signal(signal.SIGINT)
     assert watch.wait_exit() == 1
