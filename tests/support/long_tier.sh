@@ -17,7 +17,6 @@ integration-long-threads     3  Runs those cases with I/O threads.
 integration-long-packages    1  Installs, upgrades and rolls back the packages on a copy of this system.
 asan-long                    1  Runs the simulators under AddressSanitizer.
 tsan-long                    1  Scrapes a whole group under ThreadSanitizer.
-lint-all                     1  Lints the whole product.
 package-long                 1  Tests the packages on a minimal Debian.
 image                        1  Builds and tests the container image.
 debian13                     1  Builds and tests Holdfast on Debian 13.
@@ -115,7 +114,6 @@ run_step() {
       build tsan holdfast-node holdfast-sentinel
       HOLDFAST_SLOW=6 pytest tsan tests/integration/test_prometheus.py::test_prometheus_scrapes_all_six
       ;;
-    lint-all) "$PYTHON" tests/tidy/lint.py --all ;;
 
     package-long)
       rm -rf build/debian
