@@ -268,7 +268,8 @@ std::optional<Succession> plan_succession(Step& step, const MonitoredPrimary& p,
     return Succession{
         .basis = Basis::loss, .keepers = in_force != nullptr ? in_force->keepers : electors.all, .generation = next};
   }
-  const bool rebuilds = needs_rebuild(step, p) && missing_to_rebuild(p).empty();
+  const bool stranded = p.is_strict() && is_stranded(votes) && !begins_strict_mode(p);
+  const bool rebuilds = (stranded || needs_rebuild(step, p)) && missing_to_rebuild(p).empty();
   if (in_force != nullptr && !(rebuilds && highest > in_force->generation)) {
     return Succession{.record = GroupRecord{epoch, 0, in_force->voters, in_force->keepers, in_force->generation},
                       .generation = in_force->generation};

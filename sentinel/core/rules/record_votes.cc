@@ -25,4 +25,12 @@ const GroupRecord* record_in_force(std::span<const RecordVote> votes) {
   return enough ? newest : nullptr;
 }
 
+bool is_stranded(std::span<const RecordVote> votes) {
+  const GroupRecord* newest = newest_record(votes);
+  if (newest == nullptr) return false;
+  const auto without_record = static_cast<size_t>(std::ranges::count_if(
+      votes, [&](const RecordVote& vote) { return !vote.record && newest->has_keeper(vote.keeper); }));
+  return without_record + majority_of(newest->keepers.size()) > newest->keepers.size();
+}
+
 }  // namespace holdfast::sentinel

@@ -24,4 +24,8 @@ size_t keepers_for(const GroupRecord& record, std::span<const RecordVote> votes)
 // Returns the newest record if a majority of the keepers that it names has voted, else null: a newer one may be in force.
 const GroupRecord* record_in_force(std::span<const RecordVote> votes);
 
+// Returns whether so many keepers of the newest record voted without a record that no further vote can put it in force.
+// This is the state after a rebuild whose record only the leader saved.
+bool is_stranded(std::span<const RecordVote> votes);
+
 }  // namespace holdfast::sentinel

@@ -35,6 +35,11 @@ TEST(StrictSimulation, APromotionIsNotRepeatedToAStranger) {
   run_seeds({1, 30}, [&](uint64_t seed, bool traced) { return StrictWorld(seed, shape, traced).run(); });
 }
 
+// Two sentinels without files promise a later epoch during a rebuild, so only its leader saves the new record.
+TEST(StrictSimulation, ARebuildThatOnlyItsLeaderSavedIsRepeated) {
+  run_seeds({19224, 1}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
+}
+
 TEST(StrictSimulation, OneSeedIsOneHistory) {
   expect_deterministic({1, 3}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
 }
