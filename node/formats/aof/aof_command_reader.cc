@@ -84,6 +84,7 @@ Result<AofCommandReader::Item> AofCommandReader::read_annotation() {
     const size_t end = line.find('\n');
     if (end != std::string_view::npos && end < kMaxAnnotation) {
       annotation_ = line.substr(1, end - 1);
+      if (aof::is_damaged_annotation(annotation_)) return malformed("zero bytes in an annotation");
       if (annotation_.ends_with('\r')) annotation_.remove_suffix(1);
       item_bytes_ = end + 1;
       return Item::annotation;

@@ -23,6 +23,9 @@ inline constexpr std::string_view kOwnCommands = "HOLDFAST";
 inline constexpr std::string_view kOffset = "AT:";
 inline constexpr std::string_view kTemporaryBasePrefix = "temp-rewriteaof-bg-";
 
+// Zeros that begin inside an annotation and cover its line end would make the following commands look like a part of it.
+inline bool is_damaged_annotation(std::string_view text) { return text.contains('\0'); }
+
 // Returns "#REPL:<40 hexadecimal digits> <offset> <selected database>\r\n", and the lines that qualify it.
 std::string format_replication(const ReplicationPosition& position);
 // Parses the text between '#' and the line end. Returns nothing for another annotation or a damaged one.

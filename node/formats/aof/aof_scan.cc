@@ -77,6 +77,7 @@ class Scanner {
       return fault(at_, known.size() < kMaxAnnotation ? "Reached EOF in an annotation" : "Too long annotation");
     }
     std::string_view text = known.substr(1, end - 1);
+    if (aof::is_damaged_annotation(text)) return fault(at_, "Zero bytes in an annotation");
     if (text.ends_with('\r')) text.remove_suffix(1);
     if (until_ && text.starts_with(aof::kTimestamp)) {
       const auto seconds = parse_int64(text.substr(aof::kTimestamp.size()));

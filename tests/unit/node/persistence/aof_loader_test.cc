@@ -183,7 +183,7 @@ TEST_F(AofLoader, CorruptionNamesFileAndOffsetAndChangesNothing) {
        {std::string("garbage\r\n"), std::string("*0\r\n"), std::string("*-1\r\n"), std::string("*x\r\n"),
         std::string("*1\r\n:4\r\n"), std::string("*1\r\n$x\r\nPING\r\n"), std::string("*1\r\n$4\r\nPINGxx"),
         std::string("*1\r\n$4\r\nPING\n\r"), std::string(100, '\0'), "#" + std::string(2000, 'x') + "\r\n",
-        std::string("*1\r\n$-1\r\n"), command({"EXEC"})}) {
+        std::string("*1\r\n$-1\r\n"), command({"EXEC"}), "#TS:1" + std::string(30, '\0') + "\r\n"}) {
     fs_.put("d/i1", "");
     fs_.put("d/i2", first + bad + last);
     const std::string text = error();

@@ -150,6 +150,7 @@ TEST_F(FileChecks, SaysWhereALogIsWrong) {
   EXPECT_THAT(fault("*0\r\n"), HasSubstr("A command of 0 arguments\n"));
   EXPECT_THAT(fault(std::string(50, '\0')), HasSubstr("Expected prefix '*', got: 0x00\n"));
   EXPECT_THAT(fault("#TS:12"), HasSubstr("Reached EOF in an annotation\n"));
+  EXPECT_THAT(fault("#TS:1" + std::string(30, '\0') + "\r\n"), HasSubstr("4d: Zero bytes in an annotation\n"));
   EXPECT_THAT(fault(command({"EXEC"})), HasSubstr("0x              55: Unexpected EXEC in AOF a.aof\n"));
   EXPECT_THAT(fault(command({"MULTI"}) + command({"SET", "c", "3"})),
               HasSubstr("Reached EOF before reading EXEC for MULTI\n"));
