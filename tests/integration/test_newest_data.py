@@ -146,7 +146,8 @@ def test_a_primary_made_by_hand_stays_the_primary(space):
     primary, _, old = lose_power(group)
     with old.client() as client:
         client.execute_command("REPLICAOF", "NO", "ONE")
-    write(old, "by hand")
+    # The sentinel that adopts this primary disconnects its clients.
+    poll(lambda: write(old, "by hand") is None, 20, "the write is acknowledged")
     assert group.wait_new_primary(primary) is old
     again = start_again(group, primary)
     poll(lambda: again.info("replication").get("master_link_status") == "up", 20, "the old primary follows it")
