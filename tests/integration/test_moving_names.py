@@ -28,10 +28,10 @@ class Names:
         for name, text in self.files.items():
             (space.folder / name).write_text(text)
 
-    def set(self, name, *addresses):
+    def set(self, name, *addresses, other_lines=""):
         # The file is mounted, so it must change in place. A lookup that found it truncated would ask the silent name server.
         with open(self.space.folder / "hosts", "r+") as file:
-            file.write("".join(f"{address} {name}\n" for address in addresses).ljust(512, "\n"))
+            file.write(("".join(f"{address} {name}\n" for address in addresses) + other_lines).ljust(512, "\n"))
 
     def wait_asked(self):
         self.server.recv(512)
@@ -115,7 +115,9 @@ def test_the_proxy_serves_new_clients_without_dns(space, names, request):
         with PlainClient(proxy.port) as client:
             return f"laddr={host}:{node.port}" in client("CLIENT INFO")
 
-    names.set("primary.test", "127.0.0.2")
+    # The proxy looks up the replica's name in the background, so that name must outlast the proxy's first requests.
+    assert reaches("127.0.0.1", primary)
+    names.set("primary.test", "127.0.0.2", other_lines="127.0.0.1 replica.test")
     poll(lambda: reaches("127.0.0.2", primary), 20, "the proxy follows the name")
     names.set("primary.test")
     poll(lambda: reaches("127.0.0.2", primary) and "The DNS lookup of primary.test has failed" in proxy.log(), 20, "DNS is blamed")
