@@ -4,6 +4,7 @@
 
 #include "sentinel/core/failover/failover_writer.h"
 #include "sentinel/core/monitored/strict_copies.h"
+#include "sentinel/core/observation/hearsay.h"
 #include "sentinel/core/observation/node_observer.h"
 #include "sentinel/core/peers/configuration_survey.h"
 
@@ -76,6 +77,8 @@ void RoleFixer::on_info(Step& step, MonitoredPrimary& p, Node& node) {
   RoleChange& change = FailoverWriter::role_change(node);
   std::optional<Instant>& misplaced_since = change.misplaced_since;
   if (p.is_primary_itself(node)) return;
+  // This node is about to be dropped. Asking the primary for INFO would bring it back at once, in an endless loop.
+  if (node.hearsay && !proves_membership(step, p, node)) return;
   if (node.refuses_writes && node.info.role == Role::primary && !node.belongs_to_other_group &&
       change.clients_closed != *p.config_epoch) {
     change.clients_closed = *p.config_epoch;

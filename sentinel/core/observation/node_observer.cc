@@ -424,6 +424,7 @@ void NodeObserver::note_role(Step& step, MonitoredPrimary& p, Node& node, Role r
   node.role_reported = role;
   if (!changed) return;
   node.role_reported_since = step.now;
+  if (node.hearsay) return;  // It has not been announced, and may be dropped and asked again every second.
   step.notify(role == configured ? Event::role_change : Event::role_change_end, p, node,
               fmt::format(" new reported role is {}", role == Role::primary ? "master" : "slave"));
 }

@@ -123,6 +123,22 @@ TEST_F(NewSentinel, DoesNotConfirmAPrimaryBeforeItsFirstInfoAfterASwitch) {
   EXPECT_EQ(server(kReplica1).count(Request::Kind::name_group), 0U) << "the other replica has newer data";
 }
 
+// The configured node follows a wiped primary, which cannot prove that it is a member.
+TEST_F(NewSentinel, AsksAnUnprovenSuccessorQuietlyAndAtTheUsualRate) {
+  run_node(kPrimary, "replica",
+           fmt::format("strict_state:following\r\nstrict_copy:{}\r\nstrict_votes:1\r\nstrict_promised:2\r\n"
+                       "strict_position:2:100\r\n",
+                       id('5').str()));
+  server(kPrimary).follows = kReplica1;
+  identity = {.history = {{{id('6'), 0, 0}, {id('7'), 0, 0, true}}, 0, 0}};
+  run_node(kReplica1, "primary");
+  start();
+  run_for(10s);
+  EXPECT_GT(server(kReplica1).count(Request::Kind::info), 0U);
+  EXPECT_LE(server(kPrimary).count(Request::Kind::info), 12U);
+  EXPECT_FALSE(noticed("-role-change slave"));
+}
+
 // Two of three hosts have started without files, and nothing has been heard of the third.
 struct RebuiltHosts : NewSentinel {
   RebuiltHosts() {
