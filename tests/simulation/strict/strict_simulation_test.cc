@@ -40,6 +40,13 @@ TEST(StrictSimulation, ARebuildThatOnlyItsLeaderSavedIsRepeated) {
   run_seeds({19224, 1}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
 }
 
+// In the first history, no sentinel knows the wiped node. In the second, the sentinels know disjoint sets of nodes.
+TEST(StrictSimulation, AnOperatorBringsBackNodesThatTheSentinelsHaveLost) {
+  for (const uint64_t first : {38561U, 39983U}) {
+    run_seeds({first, 1}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
+  }
+}
+
 TEST(StrictSimulation, OneSeedIsOneHistory) {
   expect_deterministic({1, 3}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
 }

@@ -10,6 +10,17 @@
 
 namespace holdfast::simulation {
 
+namespace {
+
+bool lists_replica(SentinelProcess& process, const HoldfastNode& node) {
+  return std::ranges::any_of(process.replicas("g"), [&](const sentinel::InstanceFields& fields) {
+    return std::ranges::any_of(
+        fields, [&](const auto& field) { return field.first == "ip" && field.second == node.address.host; });
+  });
+}
+
+}  // namespace
+
 std::string StrictWorld::sentinel_template(size_t index) const {
   std::string text = fmt::format(
       "port 26379\nsentinel monitor g {} 6379 {}\nsentinel down-after-milliseconds g {}\n"
@@ -183,12 +194,7 @@ void StrictWorld::switch_off_and_on() {
 
 // SENTINEL RESET forgets the nodes that are unreachable at the time, as it does in Redis.
 bool StrictWorld::is_forgotten(const HoldfastNode& node) const {
-  return std::ranges::none_of(sentinels_, [&](const auto& process) {
-    return std::ranges::any_of(process->replicas("g"), [&](const sentinel::InstanceFields& fields) {
-      return std::ranges::any_of(
-          fields, [&](const auto& field) { return field.first == "ip" && field.second == node.address.host; });
-    });
-  });
+  return std::ranges::none_of(sentinels_, [&](const auto& process) { return lists_replica(*process, node); });
 }
 
 void StrictWorld::introduce_forgotten_nodes() {
@@ -246,14 +252,16 @@ bool StrictWorld::accept_loss() {
   const auto verdict = sentinels_[0]->core().check_quorum("g");
   if (best == nullptr || verdict || !verdict.error().text.contains("ACCEPT-LOSS")) return false;
   ++outcome_.accepted_losses;
-  // The command can only name a node that the sentinels know.
-  if (was_reset_ && is_forgotten(*best) && sentinels_[0]->core().primary_address("g") != best->address) {
+  // The command can only name a node that the sentinel knows.
+  if (was_reset_ && !lists_replica(*sentinels_[0], *best) && sentinels_[0]->core().primary_address("g") != best->address) {
     for (const auto& process : sentinels_) monitor_again(*process, *best);
     if (wait_for_write(Seconds(30))) return true;
   }
   note("an operator accepts a loss at {}", best->name());
   invariants_.allow_founding();
   sentinels_[0]->failover("g", {.target = best->address, .accepts_loss = true});
+  // Without an AOF, the new primary needs a replica before it can commit.
+  if (!shape_.logs && !wait_for_write(Seconds(10))) introduce_forgotten_nodes();
   return true;
 }
 
