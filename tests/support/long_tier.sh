@@ -135,7 +135,7 @@ run_step() {
       ;;
 
     simulation-long) simulate release test_simulation 18000 ;;
-    simulation-long-asan) simulate asan test_simulation 2000 ;;
+    simulation-long-asan) simulate asan-optimized test_simulation 2000 ;;
     cluster-simulation-long) simulate release test_cluster_simulation 12500 ;;
     strict-simulation-long) simulate release test_strict_simulation 12500 ;;
     group-simulation-long) simulate release test_group_simulation 12500 ;;
