@@ -236,8 +236,16 @@ bool needs_retry(Step& step) {
   return !candidacy.expects_votes();
 }
 
+// Returns whether a second replica of this shard, which may be this one, is asking for votes beside `sibling`.
+bool is_contested(const Step& step, const NodeId& sibling) {
+  return step.s.candidacy.epoch != 0 || std::ranges::any_of(step.s.peers, [&](const auto& entry) {
+           const auto& [id, peer] = entry;
+           return id != sibling && is_rival(step.s, *peer.member) && peer.asked_for_votes > step.now - kHeadStart;
+         });
+}
+
 // Siblings that ask together split the votes in any epoch, because each voter stays with its candidate for kHeadStart.
-// The better one retries after that, and the other leaves it the time for a whole election.
+// The best one retries after that, and all others leave it the time for a whole election.
 void hear_sibling_ask(Step& step, const Header& request) {
   Shared& s = step.s;
   Candidacy& candidacy = s.candidacy;
@@ -245,7 +253,7 @@ void hear_sibling_ask(Step& step, const Header& request) {
   Nanos wait = kHeadStart;
   const bool forced = (request.message_flags & message_flag::kForcedVote) != 0;
   const Member& me = s.table.myself();
-  if (candidacy.epoch != 0 &&
+  if (is_contested(step, request.sender) &&
       std::tie(forced, request.offset, me.id) > std::tie(candidacy.forced, me.offset, request.sender)) {
     wait += patience(s);
     ++candidacy.doublings;

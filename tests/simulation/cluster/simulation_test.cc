@@ -210,6 +210,14 @@ TEST_P(SimultaneousElections, DoNotWaitForATimeout) {
 INSTANTIATE_TEST_SUITE_P(ClusterSimulation, SimultaneousElections, testing::ValuesIn(kContests),
                          [](const auto& info) { return std::string(info.param.name); });
 
+// Two siblings split the votes, and the third must not ask just as the best one retries.
+TEST(ClusterSimulation, AThirdSiblingLeavesTheRetryAlone) {
+  const Shape shape{.shards = 3, .replicas = 3, .node_timeout = Millis(4000)};
+  run_seeds({20859, 1}, [&](uint64_t seed, bool traced) {
+    return World(seed, shape, traced).run_elections({Cause::crash}, Millis(80));
+  });
+}
+
 // A simulator that finds nothing proves nothing: each planted fault must be found, and for what it is.
 constexpr uint64_t kSeedsToFind = 2000;
 
