@@ -141,6 +141,9 @@ class Stalls:
                     self.until(lambda: machine.resident_bytes(server.pid) < full - 0.9 * large_bytes, "the purge")
 
     def defragment(self, server: Server) -> None:
+        if not server.info("memory")["mem_allocator"].startswith("jemalloc"):
+            self.bench.note(f"This build of {self.make.name} has no jemalloc, so it cannot defragment.")
+            return
         try:
             with self.row(f"defragmentation of {self.keys / 2e6:g}M keys, three of four deleted", server):
                 server.call("CONFIG", "SET", "activedefrag", "yes")
