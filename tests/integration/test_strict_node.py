@@ -207,8 +207,9 @@ def test_a_replica_that_restarts_shows_nothing_until_its_primary_is_there(space)
 
 
 def test_a_fenced_copy_stays_where_it_is_and_obeys_no_lower_epoch(space):
-    group = Group(space)
+    group = Group(space, conf=CONF + "enable-debug-command yes\n")
     primary = group.elect()
+    ask(primary, "DEBUG", "SET-ACTIVE-EXPIRE", "0")  # An expiry just before the fence would stay uncommitted.
     ask(primary, "SET", "key", "1", "PX", "50")
     replica = group.nodes[1]
     copy, position = fence(replica, 7)
@@ -219,6 +220,7 @@ def test_a_fenced_copy_stays_where_it_is_and_obeys_no_lower_epoch(space):
             order(replica, *words)
     # Time changes nothing in a fenced primary either: neither pings nor expired keys.
     _, position = fence(primary, 7)
+    ask(primary, "DEBUG", "SET-ACTIVE-EXPIRE", "1")
     assert refuses(primary, "SET", "key", "2")
     poll(lambda: ask(primary, "GET", "key") is None, 20, "the key has expired")
     assert strict(primary)["position"] == position
