@@ -253,7 +253,8 @@ bool StrictWorld::accept_loss() {
   if (best == nullptr || verdict || !verdict.error().text.contains("ACCEPT-LOSS")) return false;
   ++outcome_.accepted_losses;
   // The command can only name a node that the sentinel knows.
-  if (was_reset_ && !lists_replica(*sentinels_[0], *best) && sentinels_[0]->core().primary_address("g") != best->address) {
+  if (was_reset_ && !lists_replica(*sentinels_[0], *best) &&
+      sentinels_[0]->core().primary_address("g") != best->address) {
     for (const auto& process : sentinels_) monitor_again(*process, *best);
     if (wait_for_write(Seconds(30))) return true;
   }
