@@ -307,10 +307,12 @@ NodeObserver::Info NodeObserver::on_info(Step& step, MonitoredPrimary& p, Node& 
   }
   node.info.replicas_as_called = node.info.replicas;
   read_addresses(step, node);
-  node.info_at = step.now;
+  const std::optional<Instant> previous_info_at = std::exchange(node.info_at, step.now);
   node.info_asked_at = request.sent;
   node.info_current = true;
   const bool new_process = node.info.run_id && note_run_id(step, p, node, *node.info.run_id);
+  // A host that has rebooted resets a connection only when something is sent on it, which a subscriber never does.
+  if (new_process && node.pubsub.connect_started < previous_info_at) connections_.close(step, node.pubsub);
   if (node.info.role) note_role(step, p, node, *node.info.role);
   if (&node == p.node.get()) {
     if (note_tenure(step, p)) want_info_of_replicas(step, p);

@@ -120,6 +120,25 @@ TEST(Detection, WhoRefusesAHelloOrAnInfoIsAskedByPing) {
   EXPECT_TRUE(harness.noticed("+sdown master"));
 }
 
+TEST(Detection, ASubscriptionIsRenewedWhenItsHostHasRebooted) {
+  UsualHarness harness;
+  harness.server(kReplica1).run_id = id('d').str();
+  harness.run_for(11s);
+  const auto link_of = [&](LinkKind kind) {
+    const auto open = std::ranges::find_if(harness.links,
+                                           [&](const auto& each) { return each.second == std::pair(kReplica1, kind); });
+    return open == harness.links.end() ? LinkId{0} : open->first;
+  };
+  const LinkId stale = link_of(LinkKind::pubsub), command = link_of(LinkKind::command);
+  harness.server(kReplica1).run_id = id('e').str();
+  harness.links.erase(command);
+  harness.perform(harness.core.link_down(command, harness.now, LinkEnd::lost));
+  harness.run_for(500ms);
+  ASSERT_TRUE(harness.noticed("+reboot slave"));
+  EXPECT_NE(link_of(LinkKind::pubsub), stale);
+  EXPECT_NE(link_of(LinkKind::pubsub), LinkId{0});
+}
+
 TEST(Detection, APubsubLinkWithoutOurHelloIsGivenUp) {
   UsualHarness harness;
   const auto connects = [&](const Endpoint& address) {
