@@ -28,7 +28,10 @@ void GroupWorld::sit_out_slow_command() {
     restart_later(restarted, between(10, 1000));
   }
   run_for(node(host).stalled_until - now());
-  if (host == primary_ && !node(host).takes_writes()) fail("n{} refuses writes after a busy period", host);
+  // The isolation guard gives up a tenth of down-after before the sentinels do.
+  const bool is_excused = duration < kBusyTimeout - shape_.down_after / 10;
+  if (host == primary_ && is_excused && !node(host).takes_writes())
+    fail("n{} refuses writes after a busy period", host);
   run_for(shape_.down_after);
   if (std::ranges::any_of(main_.sentinels, [&](size_t each) { return epoch_at(each) > epoch; })) {
     fail("a busy period of {} ms has caused a failover", duration.count());
