@@ -55,7 +55,8 @@ def assert_no_trace(space):
     traces = [text.encode() for password in (OLD, NEW) for text in (password, hashlib.sha256(password.encode()).hexdigest())]
     for path in space.folder.rglob("*"):
         if path.is_file() and path.name != "password":
-            assert not any(trace in path.read_bytes() for trace in traces), path
+            with contextlib.suppress(FileNotFoundError):  # A running program may rename a temporary file.
+                assert not any(trace in path.read_bytes() for trace in traces), path
 
 
 class Pod:
