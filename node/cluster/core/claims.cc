@@ -299,6 +299,7 @@ void hear_claims(Step& step, Member& sender, const Header& header, Heard heard) 
     if (!sender.is_replica() || sender.primary != header.primary) {
       // After a restart, this node waits only for the replicas that it has saved.
       header.primary == s.myself().id ? step.save_at_once() : step.save_soon();
+      s.peers.at(sender.id).got_vote.reset();
     }
     s.peers.at(sender.id).followed = header.primary;
     s.peers.at(sender.id).took_over = false;

@@ -126,7 +126,7 @@ int64_t shards_ahead(const Shared& s, const Member& primary) {
 Nanos patience(const Shared& s) {
   const Nanos first = std::clamp<Nanos>(s.timeout() / 4, kShortestTry, kLongestFirstTry);
   const int factor = 1 << std::min(s.candidacy.doublings, kMaxDoublings);
-  return std::min<Nanos>(first * factor, std::max<Nanos>(2 * s.timeout(), Seconds(2)));
+  return std::min<Nanos>(first * factor, s.longest_election());
 }
 
 // The other replicas that have recently asked for votes, and have not won yet.
@@ -377,6 +377,7 @@ void hear_vote_request(Step& step, const Member& candidate, const Header& header
   }
   s.edit.set_last_vote(header.current_epoch);
   vote_about(s, *s.table.find(*header.primary)) = {.candidate = candidate.id, .at = step.now};
+  peer.got_vote = step.now;
   // By force, without holding this node's writes: they must not go on beside those of the next primary.
   if (header.primary == me.id && s.manual.successor != candidate.id) doubt_own_place(step);
   step.save_now();

@@ -1,6 +1,7 @@
 #include "node/cluster/core/health.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "common/quorum/majority.h"
@@ -15,14 +16,30 @@ using Level = Notice::Level;
 constexpr Nanos kShortestQuarantine = Millis(500);
 constexpr Nanos kLongestQuarantine = Seconds(5);
 
+// Returns the voters whose place may have gone to a replica that has not heard from this node within the timeout. That replica
+// would cast its shard's vote against this node, which takes a third shard to complete a majority.
+std::set<NodeId> doubtful_voters(Step& step) {
+  const Shared& s = step.s;
+  std::set<NodeId> doubtful;
+  if (!s.is_replaceable() || s.voters() < 3) return doubtful;
+  for (const auto& [id, peer] : s.peers) {
+    if (s.may_be_elected(peer) && step.due(*std::max(peer.got_vote, peer.confirmed) + s.timeout())) {
+      doubtful.insert(*peer.member->primary);
+    }
+  }
+  return doubtful;
+}
+
 // Whether a majority of voters is in reach. A primary that can be replaced must know that they have heard from it.
 bool reaches_majority(Step& step) {
   Shared& s = step.s;
   const bool needs_lease = s.is_replaceable();
-  size_t reached = s.is_voter(s.table.myself()) ? 1 : 0;
+  const std::set<NodeId> doubtful = doubtful_voters(step);
+  const auto counts = [&](const Member& member) { return s.is_voter(member) && !doubtful.contains(member.id); };
+  size_t reached = counts(s.table.myself()) ? 1 : 0;
   for (const auto& [id, peer] : s.peers) {
     const Member& member = *peer.member;
-    if (!s.is_voter(member)) continue;
+    if (!counts(member)) continue;
     const bool has_answered = peer.confirmed >= s.health.ready_since;
     if (needs_lease ? has_answered && !step.due(*peer.confirmed + s.timeout()) : !s.is_down(member)) ++reached;
   }

@@ -28,6 +28,16 @@ void note_replicas(Shared& s) {
   }
 }
 
+// A promoted replica takes the slots that its predecessor had imported, when it hears that one claim them. The claim may be
+// older than their move to this node.
+void note_heirs(Shared& s) {
+  for (const auto& [id, peer] : s.peers) {
+    const Member* predecessor = peer.followed ? s.table.find(*peer.followed) : nullptr;
+    if (peer.member->is_replica() || (predecessor != nullptr && !predecessor->is_replica()))
+      s.imports->heirs.insert(id);
+  }
+}
+
 // Whether a member that wins these slots of this node takes its place.
 bool succeeds(const Shared& s, const Member& claimant, const SlotSet& won) {
   const Imports& imports = *s.imports;
@@ -66,19 +76,26 @@ void note_import(Step& step, unsigned slot, const Member* source) {
   Shared& s = step.s;
   Imports& imports = s.imports ? *s.imports : s.imports.emplace();
   // An operator takes this node for the owner of its slots.
-  if (s.health.in_place)
-    imports = {.slots = imports.slots, .last = step.now, .offered = imports.offered, .rival = imports.rival};
+  if (s.health.in_place) {
+    imports = {.slots = imports.slots,
+               .last = step.now,
+               .offered = imports.offered,
+               .rival = imports.rival,
+               .heirs = imports.heirs};
+  }
   imports.slots.add(slot);
   imports.offered.remove(slot);
   imports.last = step.now;
   imports.known_on.clear();
   note_replicas(s);
+  note_heirs(s);
   if (source != nullptr) s.peers.at(source->id).ping_now = true;  // behind the announcement
 }
 
 void recall_imports(Shared& s, const SlotSet& slots, Instant last) {
   s.imports = Imports{.slots = slots, .last = last, .place = Place::unsure};
   note_replicas(s);
+  note_heirs(s);
 }
 
 void hear_answer_to_imports(Step& step, const Member& sender, const Header& header) {
@@ -92,7 +109,7 @@ void hear_answer_to_imports(Step& step, const Member& sender, const Header& head
   }
   const bool claims_none = (header.slots & imports.slots & s.table.myself().slots).empty();
   // What a replica knows of its primary's slots may be outdated by the time that it takes over.
-  if (claims_none && !header.primary && peer.confirmed >= imports.last) {
+  if (claims_none && !header.primary && !imports.heirs.contains(sender.id) && peer.confirmed >= imports.last) {
     imports.known_on.insert(peer.link);
   } else {
     imports.known_on.erase(peer.link);

@@ -3,6 +3,7 @@
 // minute after its last import this node keeps such slots against everybody, and outbids (epochs.h), with two exceptions:
 // - its own successor, which has the keys too;
 // - a primary that has shown that it knows of the import, and then says itself that it has the slot: an operator has put it there.
+//   That does not follow if the primary has taken over its shard meanwhile, because it may have inherited the slot.
 // A slot may have gone on without this node's hearing of it, if it is migrating, or this node has been replaced, or has been away
 // and cannot rule that out. Then nobody is outbid, and the claimant is asked: its answer wins the slot, late messages and what
 // others say of it do so only when the minute is over.

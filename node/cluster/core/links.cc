@@ -40,7 +40,7 @@ bool is_uneasy(Step& step, const Peer* watched) {
 // Each pair of members has its own phase, so that the answers on which a primary's lease rests are not all old at once.
 Instant next_idle_ping(const Shared& s, const Peer& peer) {
   const Member &me = s.myself(), &member = *peer.member;
-  const bool close = (s.is_replaceable() && s.is_voter(member)) || member.primary == me.id;
+  const bool close = (s.is_replaceable() && (s.is_voter(member) || s.may_be_elected(peer))) || member.primary == me.id;
   const Nanos period = close ? s.timeout() / 2 : s.timeout();
   const std::hash<std::string_view> hash;
   const uint64_t phase = (hash(member.id.view()) + 3 * hash(me.id.view())) / 2;

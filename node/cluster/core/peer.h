@@ -57,6 +57,7 @@ struct Peer {
   bool took_over = false;                  // it has replaced that primary, which has not followed it yet (successors.h)
   Vote vote;                               // about who takes its place
   std::optional<Instant> asked_for_votes;  // when it last did
+  std::optional<Instant> got_vote;  // when this node voted for it, unless it has changed its role or primary since
   bool had_replicas = false, had_slots = false;  // at the last look (replica_migration.h)
   std::optional<Instant> orphaned_since;         // a primary with slots: since when it has had no living replica
 

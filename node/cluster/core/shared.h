@@ -1,6 +1,7 @@
 // What all parts of the core share.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <optional>
@@ -102,6 +103,7 @@ struct Imports {
   std::optional<NodeId> successor{};  // has taken this node's other slots
   std::set<LinkId> known_on{};        // links on which a primary has answered since, and has claimed none of them
   std::optional<Rival> rival{};       // has the epoch to win some, and is neither outbid nor believed yet
+  std::set<NodeId> heirs{};           // may inherit an earlier import of the same slots from their shard's primary
   unsigned outbid = 0;                // so many rivals, since the last one
 };
 
@@ -195,6 +197,8 @@ struct Shared {
 
   // T, but long enough for some PINGs to be answered.
   Nanos timeout() const;
+  // Returns the longest time for which a candidate waits for votes.
+  Nanos longest_election() const { return std::max<Nanos>(2 * timeout(), Seconds(2)); }
   // How old a replica's data may be when it replaces its primary's.
   Nanos oldest_data() const;
   // Returns how often this node pings the member that it watches (links.h).
@@ -216,6 +220,11 @@ struct Shared {
   // Whether a peer has answered no PING that left since then, and still may.
   bool owes_answer(const Peer& peer, Instant since) const {
     return peer.confirmed < since && !peer.refused && !is_down(*peer.member);
+  }
+  // Returns whether this node has voted for a replica that may still be running, and has not heard the result.
+  bool may_be_elected(const Peer& peer) const {
+    return peer.got_vote && peer.member->primary && !peer.refused &&
+           peer.confirmed < *peer.got_vote + longest_election();
   }
   bool is_predecessor(const NodeId& id) const { return predecessor && predecessor->id == id; }
   // Forgets what concerned this node as the primary of its slots.

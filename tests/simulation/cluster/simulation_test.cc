@@ -218,6 +218,16 @@ TEST(ClusterSimulation, AThirdSiblingLeavesTheRetryAlone) {
   });
 }
 
+TEST(ClusterSimulation, APartitionDuringAnElectionDoesNotCreateTwoMajorities) {
+  run_seeds({37765, 1}, [](uint64_t seed, bool traced) { return World(seed, nullptr, traced).run(); });
+}
+
+TEST(ClusterSimulation, ASlotThatMovesThroughAPartitionedPrimaryKeepsItsKeys) {
+  for (const uint64_t first : {27421, 28154}) {
+    run_seeds({first, 1}, [](uint64_t seed, bool traced) { return World(seed, nullptr, traced).run_resharded(); });
+  }
+}
+
 // A simulator that finds nothing proves nothing: each planted fault must be found, and for what it is.
 constexpr uint64_t kSeedsToFind = 2000;
 

@@ -66,6 +66,20 @@ TEST_F(ATarget, OutbidsTheSuccessorOfItsSource) {
   EXPECT_EQ(epoch(), 10U);
 }
 
+// The successor first leaves the slot alone, and then inherits it because of a late claim of its predecessor.
+TEST_F(ATarget, DoesNotMistakeAnInheritedSlotForAnOperatorsMove) {
+  Message without_the_slot = claim(kThird, 7002, 9);
+  without_the_slot.header.slots.remove(150);
+  for (int round = 0; round < 2; ++round) {
+    hear_answers(without_the_slot);
+    around_.now += Millis(400);
+    (void)core_->advance(around_);
+  }
+  hear_answers(claim(kThird, 7002, 9));
+  EXPECT_TRUE(has_the_slot());
+  EXPECT_EQ(epoch(), 10U);
+}
+
 TEST_F(ATarget, DoesNotOutbidForEver) {
   int claims = 0;
   for (; has_the_slot() && claims < 100; ++claims) (void)hear(claim(kPeer, 7001, epoch() + 1));
