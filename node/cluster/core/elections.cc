@@ -297,12 +297,22 @@ std::string_view reason_to_refuse(const Step& step, const Member& candidate, con
   return {};
 }
 
-// Returns whether this replica has only the data of its own files, and a sibling that may have more has yet to report.
+// Returns whether this replica has only the data that it loaded at startup. A link to a primary that has not been ready
+// since then does not count: such a primary accepts the link in order to recover its own data.
+bool has_only_loaded_data(const Step& step) {
+  if (!step.has_been_linked()) return true;
+  const Shared& s = step.s;
+  const std::optional<NodeId>& id = s.table.myself().primary;
+  const auto primary = id ? s.peers.find(*id) : s.peers.end();
+  return primary != s.peers.end() && primary->second.unready && primary->second.ready_at <= primary->second.met;
+}
+
+// Returns whether a sibling that may have loaded more data than this replica has yet to report.
 bool awaits_sibling(const Step& step) {
-  return !step.has_been_linked() && std::ranges::any_of(step.s.peers, [&](const auto& entry) {
-    const Peer& peer = entry.second;
-    return is_rival(step.s, *peer.member) && (peer.unready || !peer.confirmed);
-  });
+  return has_only_loaded_data(step) && std::ranges::any_of(step.s.peers, [&](const auto& entry) {
+           const Peer& peer = entry.second;
+           return is_rival(step.s, *peer.member) && (peer.unready || !peer.confirmed);
+         });
 }
 
 }  // namespace
@@ -312,7 +322,7 @@ bool defers_to_sibling(const Step& step) {
     const Member& other = *entry.second.member;
     return is_rival(step.s, other) && other.offset > step.s.myself().offset;
   };
-  return awaits_sibling(step) || (!step.has_been_linked() && std::ranges::any_of(step.s.peers, is_ahead));
+  return awaits_sibling(step) || (has_only_loaded_data(step) && std::ranges::any_of(step.s.peers, is_ahead));
 }
 
 void watch_candidacy(Step& step) {

@@ -218,6 +218,11 @@ TEST(ClusterSimulation, AThirdSiblingLeavesTheRetryAlone) {
   });
 }
 
+TEST(ClusterSimulation, AReplicaThatItsPrimaryRecoversFromWaitsForALoadingSibling) {
+  const Shape shape{.replicas = 2, .fast_failover = false, .named = false, .require_full_coverage = true};
+  run_seeds({45943, 1}, [&](uint64_t seed, bool traced) { return World(seed, shape, traced).run_operated(); });
+}
+
 TEST(ClusterSimulation, APartitionDuringAnElectionDoesNotCreateTwoMajorities) {
   run_seeds({37765, 1}, [](uint64_t seed, bool traced) { return World(seed, nullptr, traced).run(); });
 }

@@ -373,7 +373,6 @@ TEST_F(AReplica, WaitsAfterARestartForAPrimaryThatMayHaveOutlivedIt) {
 // The sibling finished its load while the request was on its way.
 TEST_F(AReplica, IgnoresARestartedPrimarysRequestToTakeOverIfASiblingHasMore) {
   (void)look(Millis(300));
-  around_.link_up = false;
   Message request = from(kPrimary, 7001, 1, slots(0, 99));
   request.header.type = MessageType::start_manual_failover;
   request.header.node_flags = kUnready;
@@ -381,12 +380,15 @@ TEST_F(AReplica, IgnoresARestartedPrimarysRequestToTakeOverIfASiblingHasMore) {
   Message paused = from(kPrimary, 7001, 1, slots(0, 99));
   paused.header.node_flags = kUnready;
   paused.header.message_flags = message_flag::kPaused;
-  for (const int64_t offset : {1001, 1000}) {
-    siblings_offset_ = offset;
-    open(saved_);
-    ASSERT_FALSE(stands_within(Millis(20)));
-    (void)hear(request);
-    EXPECT_EQ(hear(paused), offset == 1000) << offset;
+  for (const bool primary_recovers_from_it : {false, true}) {
+    for (const int64_t offset : {1001, 1000}) {
+      around_.link_up = primary_recovers_from_it;
+      siblings_offset_ = offset;
+      open(saved_);
+      ASSERT_FALSE(stands_within(Millis(20)));
+      (void)hear(request);
+      EXPECT_EQ(hear(paused), offset == 1000) << offset << ' ' << primary_recovers_from_it;
+    }
   }
 }
 
