@@ -116,10 +116,11 @@ void Links::greet(Open& open) {
 
 // Pubsub and pulse links need no retry, because they are replaced when their first request is denied.
 void Links::retry_logins() {
-  for (auto& [id, open] : links_) {
-    if (open.wanted.kind != LinkKind::command || !std::exchange(open.wrong_password, false)) continue;
-    open.refused = false;
-    greet(open);
+  for (const LinkId id : std::exchange(wrong_passwords_, {})) {
+    const auto found = links_.find(id);
+    if (found == links_.end() || found->second.wanted.kind != LinkKind::command) continue;
+    found->second.refused = false;
+    greet(found->second);
   }
 }
 
@@ -193,7 +194,7 @@ void Links::greeted(Open& open, const resp::Reply& reply, bool of_login, bool la
   const std::string text(resp::without_arguments(reply.text));
   const bool refused = of_login ? open.login.fails_with(reply.is_error() ? text : "") : reply.is_error();
   open.answers = true;
-  open.wrong_password |= refused && text.starts_with("WRONGPASS");
+  if (refused && text.starts_with("WRONGPASS")) wrong_passwords_.insert(wanted.link);
   if (refused && !std::exchange(open.refused, true)) {
     if (std::string& told = refusals_[wanted.address]; told != text) {
       told = text;

@@ -79,7 +79,6 @@ class Links final : private net::RespLink::Handler {
     bool answers = false;
     bool refused = false;  // something of the greeting was
     access::Login login{};
-    bool wrong_password = false;
   };
 
   void connect(const ConnectLink& wanted, bool resolve);
@@ -100,6 +99,7 @@ class Links final : private net::RespLink::Handler {
   const Options options_;
   const FilePasswords passwords_;
   std::unordered_map<LinkId, Open> links_;
+  std::set<LinkId> wrong_passwords_;  // the links whose login is to be retried
   std::map<Endpoint, CachedInfo> cache_;
   std::map<Endpoint, std::string> refusals_;  // of what goes first on a connection; told once
   std::set<Endpoint> member_refusals_;        // sentinels whose refusal of SENTINEL MEMBER has been logged

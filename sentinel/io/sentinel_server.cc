@@ -29,6 +29,7 @@ constexpr Millis kPublishPause{100};  // facts are published no more often than 
 constexpr std::chrono::seconds kHousekeeping{1};
 constexpr Millis kSlice{1};  // of collecting the facts, before others have their turn
 constexpr Millis kBetweenSlices{1};
+constexpr Millis kRestPerGroup{50};
 constexpr int kMinRest = 50;  // for so many times as long as it took to collect the facts, nobody collects them again
 constexpr std::chrono::seconds kSweep{60};     // texts of INFO of nodes that are not watched any more go
 constexpr std::chrono::hours kLongestWait{1};  // the timer looks again after this, whatever the core said
@@ -349,8 +350,9 @@ void SentinelServer::follow_passwords() {
 void SentinelServer::housekeep() {
   follow_passwords();
   dispatcher_.sample_rates(clock_.now());
-  // Also if nobody asks: only who looks regularly can tell since when a group is as it is.
-  if (!look_planned_) look_soon();
+  // Without HTTP, the facts are collected only to note when a group's state changes, which can be done less often.
+  const Nanos rest = serves_http() ? Nanos(0) : kRestPerGroup * std::ssize(core_.primary_names());
+  if (!look_planned_ && clock_.now() >= looked_ + rest) look_soon();
   housekeeping_timer_.expires_after(kHousekeeping);
   housekeeping_timer_.async_wait([this](boost::system::error_code error) {
     if (!error) housekeep();

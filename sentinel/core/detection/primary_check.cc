@@ -58,6 +58,27 @@ Decision decide_in_strict_mode(const MonitoredPrimary& p) {
   return serves && p.is_strict() ? Decision{.kind = Decision::Kind::keep, .undisputed = true} : Decision{};
 }
 
+// Returns whether a trusted primary serves all of its replicas, and no node has a claim against it. decide() always keeps
+// such a primary, so there is no need to rank the members.
+bool is_unchallenged(const MonitoredPrimary& p) {
+  const Node& node = *p.node;
+  const NodeInfo& info = node.info;
+  if (p.tenure.failed || p.tenure.standing != Standing::trusted || node.belongs_to_other_group) return false;
+  if (!node.command.up() || !node.info_current || node.info_at < p.tenure.since) return false;
+  if (!is_serving(info) || info.loading || epoch_of(info) > p.config_epoch->value) return false;
+  return std::ranges::all_of(p.replicas, [&](const auto& entry) {
+    const Node& replica = *entry.second;
+    return !has_restore_claim(replica.info) && epoch_of(replica.info) <= p.config_epoch->value &&
+           std::ranges::find(info.replicas, replica.address) != info.replicas.end();
+  });
+}
+
+Decision decide_for_group(const Step& step, const MonitoredPrimary& p) {
+  if (has_strict_members(p)) return decide_in_strict_mode(p);
+  if (is_unchallenged(p)) return {.kind = Decision::Kind::keep, .undisputed = true};
+  return decide(state_of_group(p, step.now, step.timings));
+}
+
 void accept_data(Step& step, MonitoredPrimary& p, Standing standing) {
   p.tenure.standing = standing;
   p.lineage.learn(p.node->info);
@@ -118,7 +139,7 @@ void check_primary(Step& step, MonitoredPrimary& p, bool failed) {
     if ((established || has_recovered) && tenure.standing == Standing::emptied)
       accept_data(step, p, Standing::restarted);
   }
-  p.decision = has_strict_members(p) ? decide_in_strict_mode(p) : decide(state_of_group(p, step.now, step.timings));
+  p.decision = decide_for_group(step, p);
   if (awaits_second_look(step, p)) p.decision = {};
   const Instant in_view_since = std::max(tenure.since, p.node->command.connect_started);
   // After a switch, the primary counts as trusted only because its process is not judged before its next INFO.

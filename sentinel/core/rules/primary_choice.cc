@@ -174,6 +174,7 @@ bool waits_for(const GroupState& group, const Member& member) {
   return !group.waited_for_absent && (!member.candidate.down || member.marks > group.primary.marks || is_last_witness);
 }
 
+// A new reason to doubt a trusted primary must also be added to is_unchallenged() in primary_check.cc.
 Decision judge_living_primary(const GroupState& group) {
   const auto any = [&](const auto& holds) { return std::ranges::any_of(group.replicas, holds); };
   const auto claims = [&](const Member& member) { return has_valid_claim(group, member); };
