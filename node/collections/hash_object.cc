@@ -18,9 +18,6 @@ Listpack::Position find_field(const Listpack& pack, std::string_view field) {
   return pack.find(pack.first(), field, 2);
 }
 
-// Redis keeps a hash with expiries in a listpack unless it has a long element. A table would take twice that memory.
-FlatTable::Limits flat_hash_limits(bool has_long) { return has_long ? FlatTable::kSmall : FlatTable::kLargest; }
-
 void set_flat_expiry(FlatTable& fields, size_t index, int64_t expires_ms) {
   if (expires_ms == HashObject::kNoExpiry) {
     if (index < fields.ordered()) fields.unorder(index);
@@ -219,9 +216,9 @@ std::unique_ptr<HashObject::Table> HashObject::to_table() const {
   return table;
 }
 
-void HashObject::leave_listpack(bool has_long) {
+void HashObject::leave_listpack() {
   if (shaped() != nullptr) unshape();
-  if (auto fields = FlatTable::of_pairs(*packed(), flat_hash_limits(has_long))) {
+  if (auto fields = FlatTable::of_pairs(*packed())) {
     form_ = std::move(*fields);
   } else {
     form_ = to_table();
@@ -229,12 +226,8 @@ void HashObject::leave_listpack(bool has_long) {
 }
 
 void HashObject::note_long_element() {
-  if (is_listpack()) leave_listpack(/*has_long=*/true);
+  if (is_listpack()) leave_listpack();
   if (auto* fields = std::get_if<FlatTable>(&form_)) fields->mark();
-}
-
-void HashObject::expect_fields(uint64_t count, const EncodingLimits& limits) {
-  if (count > limits.hash_entries && large() == nullptr) form_ = to_table();
 }
 
 bool HashObject::set_packed(std::string_view field, std::string_view value) {
@@ -264,14 +257,13 @@ bool HashObject::set(std::string_view field, std::string_view value, const Encod
       if (size() > limits.hash_entries) form_ = to_table();
       return true;
     }
-    leave_listpack(is_long);
+    leave_listpack();
   }
   if (auto* fields = std::get_if<FlatTable>(&form_)) {
     const size_t index = fields->find(field);
     const bool fresh = index == FlatTable::kNone;
-    const FlatTable::Limits most = flat_hash_limits(is_long || fields->marked());
-    if (fresh ? fields->size() < limits.hash_entries && fields->append(field, value, most)
-              : fields->set_value(index, value, most)) {
+    if (fresh ? fields->size() < limits.hash_entries && fields->append(field, value)
+              : fields->set_value(index, value)) {
       if (is_long) fields->mark();
       set_flat_expiry(*fields, fresh ? fields->size() - 1 : index, expires_ms);
       return fresh;
@@ -311,7 +303,7 @@ bool HashObject::erase(std::string_view field) {
 void HashObject::set_expiry(std::string_view field, int64_t expires_ms) {
   if (is_listpack()) {
     if (expires_ms == kNoExpiry) return;
-    leave_listpack(/*has_long=*/false);
+    leave_listpack();
   }
   if (auto* fields = std::get_if<FlatTable>(&form_)) {
     const size_t index = fields->find(field);

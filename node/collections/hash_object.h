@@ -114,8 +114,6 @@ class HashObject final : public Object {
   bool erase(std::string_view field);
   // Sets the expiry of a present field. kNoExpiry removes it.
   void set_expiry(std::string_view field, int64_t expires_ms);
-  // Changes to a table if this many fields require one, so that they do not pass through the smaller forms.
-  void expect_fields(uint64_t count, const EncodingLimits& limits);
 
   // --- Saving and loading ---
   bool is_listpack() const { return packed() != nullptr || shaped() != nullptr; }
@@ -177,7 +175,7 @@ class HashObject final : public Object {
   bool set_packed(std::string_view field, std::string_view value);
   void unshape();
   // Changes a hash that is_listpack() to a flat table, if that can hold it, or else to a table.
-  void leave_listpack(bool has_long);
+  void leave_listpack();
   void note_long_element();
   std::unique_ptr<Table> to_table() const;
 

@@ -124,7 +124,7 @@ void SetObject::leave_intset(const EncodingLimits& limits, size_t members, std::
 }
 
 void SetObject::make_flat(const EncodingLimits& limits, size_t members) {
-  if (!fits(members, limits) || members > FlatTable::kSmall.elements) return make_table();
+  if (!fits(members, limits) || members > FlatTable::kMaxElements) return make_table();
   FlatTable fresh;
   if (!for_each_while([&](std::string_view member) { return fresh.append(member); })) return make_table();
   form_ = std::move(fresh);

@@ -102,7 +102,7 @@ std::unique_ptr<ZsetObject::Large> ZsetObject::to_large() const {
 
 void ZsetObject::leave_packed(size_t elements, const EncodingLimits& limits) {
   FlatTable members;
-  bool fits = elements <= std::min<size_t>(limits.zset_entries, FlatTable::kSmall.elements);
+  bool fits = elements <= std::min<size_t>(limits.zset_entries, FlatTable::kMaxElements);
   if (fits) {
     for_each([&](std::string_view member, double score) {
       const size_t index = members.size();

@@ -5,11 +5,9 @@
 #include <string_view>
 #include <utility>
 
-#include "node/collections/hash_object.h"
 #include "node/collections/list_object.h"
 #include "node/keyspace/prefetched_lookups.h"
 #include "node/keyspace/site_tables.h"
-#include "node/types/flat_table.h"
 #include "node/types/touch.h"
 
 namespace holdfast::node {
@@ -20,13 +18,6 @@ using ListEnd = ListObject::End;
 std::optional<ListEnd> end_of(const command::CommandSpec& spec) {
   if (spec.list_side == command::ListSide::either) return std::nullopt;
   return spec.list_side == command::ListSide::head ? ListEnd::head : ListEnd::tail;
-}
-
-// Returns the flat table of a hash if it is large enough to be worth scanning its tags twice, or else null.
-const FlatTable* large_flat_table(const Object& object) {
-  if (object.type() != ValueType::hash) return nullptr;
-  const FlatTable* table = static_cast<const HashObject&>(object).flat();
-  return table != nullptr && table->bytes().size() > FlatTable::kSmall.record_bytes ? table : nullptr;
 }
 
 constexpr uint32_t kOfObjects =
@@ -127,25 +118,13 @@ constexpr uint32_t kOfObjects =
     if (!again) prefetch_line(object);
     awaited[count++] = {object, &known, again, nullptr, {}, {}, end_of(*known.command->spec)};
   }
-  struct FlatSearch {
-    const FlatTable* table;
-    const std::string_view* field;
-  };
-  std::array<FlatSearch, server::RequestHandler::kMaxPrefetched> searches;
-  size_t flat_count = 0;
   for (size_t i = 0; i < count; ++i) {
     Awaited& it = awaited[i];
     Known& known = *it.known;
     const auto& args = requests[static_cast<size_t>(&known - batch_.data())].args;
     if (it.end && it.object->type() != ValueType::list) it.end.reset();
     const auto element = static_cast<size_t>(known.command->spec->element);
-    if (element == 0 || element >= args.size()) continue;
-    it.table = it.object->table();
-    if (it.table == nullptr) {
-      if (const FlatTable* flat = it.again ? nullptr : large_flat_table(*it.object))
-        searches[flat_count++] = {flat, &args[element]};
-      continue;
-    }
+    if (element == 0 || element >= args.size() || (it.table = it.object->table()) == nullptr) continue;
     known.hashes.element = it.table->hash_ahead(args[element]);
     it.trail.hash = known.hashes.element.hash;
   }
@@ -169,8 +148,6 @@ constexpr uint32_t kOfObjects =
     }
     count = left;
   }
-  for (const FlatSearch& search : std::span(searches).first(flat_count)) search.table->prefetch_index();
-  for (const FlatSearch& search : std::span(searches).first(flat_count)) search.table->prefetch_matches(*search.field);
 }
 
 }  // namespace holdfast::node

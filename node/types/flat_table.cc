@@ -3,18 +3,16 @@
 #include <array>
 #include <cstring>
 #include <new>
-#include <span>
 
 #include "common/memory/allocation.h"
 #include "node/types/block_mover.h"
 #include "node/types/quick_hash.h"
-#include "node/types/touch.h"
 
 namespace holdfast::node {
 
 namespace {
 
-static_assert(FlatTable::kLargest.record_bytes <= INT16_MAX, "shift_offsets() compares offsets as signed numbers");
+static_assert(FlatTable::kMaxRecordBytes <= INT16_MAX, "shift_offsets() compares offsets as signed numbers");
 
 uint8_t tag_of(std::string_view name) { return static_cast<uint8_t>(quick_hash(name) >> 24); }
 
@@ -29,28 +27,6 @@ void move_item(uint8_t* items, size_t from, size_t to) {
   }
   listpack::store_word(items + to * sizeof(Item), item);
 }
-
-// Removes ranges from a block in one pass: each piece between two of them moves by the sum of those before it.
-class GapCloser {
- public:
-  GapCloser(uint8_t* first_gap, size_t bytes) : to_(first_gap), from_(first_gap + bytes) {}
-  // The gaps must come in ascending order.
-  void close(const uint8_t* gap, size_t bytes) {
-    const auto kept = static_cast<size_t>(gap - from_);
-    std::memmove(to_, from_, kept);
-    to_ += kept;
-    from_ = gap + bytes;
-  }
-  // Moves the last piece, and returns the block's new end.
-  uint8_t* finish(const uint8_t* end) {
-    close(end, 0);
-    return to_;
-  }
-
- private:
-  uint8_t* to_;
-  const uint8_t* from_;
-};
 
 }  // namespace
 
@@ -137,17 +113,17 @@ uint8_t* FlatTable::put_text(uint8_t* to, std::string_view text) {
   return to + text.size();
 }
 
-std::optional<FlatTable> FlatTable::of_pairs(const Listpack& pairs, Limits limits) {
+std::optional<FlatTable> FlatTable::of_pairs(const Listpack& pairs) {
   const size_t count = pairs.count() / 2;
-  if (count > limits.elements) return std::nullopt;
-  std::array<uint8_t, kLargest.record_bytes> records;
-  std::array<uint16_t, kLargest.elements> offsets;
-  std::array<uint8_t, kLargest.elements> tags;
+  if (count > kMaxElements) return std::nullopt;
+  std::array<uint8_t, kMaxRecordBytes> records;
+  std::array<uint16_t, kMaxElements> offsets;
+  std::array<uint8_t, kMaxElements> tags;
   size_t bytes = 0, element = 0;
   Listpack::Scratch scratch;
   for (auto at = pairs.first(); at != Listpack::kEnd; at = pairs.next(at), ++element) {
     const std::string_view text = pairs.get(at).view(scratch);
-    if (!limits.allow(count, bytes + stored_bytes(text))) return std::nullopt;
+    if (!holds(count, bytes + stored_bytes(text))) return std::nullopt;
     if (element % 2 == 0) {
       offsets[element / 2] = static_cast<uint16_t>(bytes);
       tags[element / 2] = tag_of(text);
@@ -176,10 +152,10 @@ size_t FlatTable::find(std::string_view name) const {
   return kNone;
 }
 
-bool FlatTable::append(std::string_view name, std::string_view value, Limits limits) {
+bool FlatTable::append(std::string_view name, std::string_view value) {
   const size_t count = size(), ordered_count = ordered();
   const size_t offset = record_bytes(), length = stored_bytes(name) + stored_bytes(value);
-  if (!limits.allow(count + 1, offset + length)) return false;
+  if (!holds(count + 1, offset + length)) return false;
   // Open all gaps in one pass from the end: each piece moves by the sum of the gaps before it.
   const size_t added = length + kOffsetBytes + 1;
   reserve(bytes_ + added);
@@ -196,14 +172,14 @@ bool FlatTable::append(std::string_view name, std::string_view value, Limits lim
   return true;
 }
 
-bool FlatTable::set_value(size_t index, std::string_view value, Limits limits) {
+bool FlatTable::set_value(size_t index, std::string_view value) {
   const auto offset = static_cast<size_t>(end_of(name(index)) - data_);
   const size_t before = stored_bytes(text_at(data_ + offset)), after = stored_bytes(value);
   if (after == before) {
     put_text(data_ + offset, value);
     return true;
   }
-  if (!limits.allow(size(), record_bytes() - before + after)) return false;
+  if (!holds(size(), record_bytes() - before + after)) return false;
   shift_offsets(offset, static_cast<ptrdiff_t>(after) - static_cast<ptrdiff_t>(before));
   put_text(splice(data_ + offset, before, after), value);
   trim();
@@ -235,74 +211,34 @@ void FlatTable::erase(size_t index) {
   const auto length = static_cast<size_t>(end_of(text_after(text_at(first))) - first);
   const bool has_word = index < ordered_count;
   shift_offsets(static_cast<size_t>(first - data_), -static_cast<ptrdiff_t>(length));
+  // Close all gaps in one pass: each piece between two of them moves by the sum of those before it.
+  uint8_t* to = record(index);
+  const uint8_t* from = first + length;
+  const uint8_t* const end = data_ + bytes_;
+  const auto keep_up_to = [&](const uint8_t* gap, size_t gap_bytes) {
+    const auto kept = static_cast<size_t>(gap - from);
+    std::memmove(to, from, kept);
+    to += kept;
+    from = gap + gap_bytes;
+  };
   const uint8_t* const offset = offsets() + index * kOffsetBytes;
   const uint8_t* const tag = tags() + index;
-  GapCloser closer(record(index), length);
-  if (has_word) closer.close(words() + index * kWordBytes, kWordBytes);
-  closer.close(offset, kOffsetBytes);
-  closer.close(tag, 1);
-  bytes_ = static_cast<uint16_t>(closer.finish(data_ + bytes_) - data_);
+  if (has_word) keep_up_to(words() + index * kWordBytes, kWordBytes);
+  keep_up_to(offset, kOffsetBytes);
+  keep_up_to(tag, 1);
+  keep_up_to(end, 0);
+  bytes_ = static_cast<uint16_t>(to - data_);
   set_counts(count - 1, ordered_count - static_cast<size_t>(has_word));
   trim();
 }
 
-void FlatTable::erase_first(size_t count) {
-  const size_t left = size() - count, ordered_left = ordered() - count;
-  std::array<uint16_t, kLargest.elements> room;
-  const std::span starts(room.data(), count);
-  std::memcpy(starts.data(), offsets(), starts.size_bytes());
-  std::ranges::sort(starts);
-  GapCloser closer(data_ + starts[0], 0);
-  size_t removed = 0;
-  for (auto next = starts.begin(); next != starts.end();) {
-    // Adjacent records form one gap.
-    const size_t start = *next;
-    size_t end = start;
-    for (; next != starts.end() && *next == end; ++next) {
-      end = static_cast<size_t>(end_of(text_after(text_at(data_ + end))) - data_);
-    }
-    shift_offsets(start - removed, -static_cast<ptrdiff_t>(end - start));
-    closer.close(data_ + start, end - start);
-    removed += end - start;
-  }
-  closer.close(words(), count * kWordBytes);
-  closer.close(offsets(), count * kOffsetBytes);
-  closer.close(tags(), count);
-  bytes_ = static_cast<uint16_t>(closer.finish(data_ + bytes_) - data_);
-  set_counts(left, ordered_left);
-  trim();
-}
-
 std::vector<std::string> FlatTable::take_below(int64_t limit, size_t most) {
-  size_t count = 0;
-  while (count < std::min(most, ordered()) && word(count) < limit) ++count;
   std::vector<std::string> names;
-  names.reserve(count);
-  for (size_t index = 0; index < count; ++index) names.emplace_back(name(index));
-  if (count == 1) erase(0);
-  if (count > 1) erase_first(count);
-  return names;
-}
-
-// --- Prefetching ---
-
-void FlatTable::prefetch_index() const {
-  prefetch_line(words());  // the earliest expiry
-  const uint8_t* const end = trailer();
-  for (const uint8_t* at = offsets(); end - at > ptrdiff_t{Listpack::kPrefetchedBytes} - 64; at += 64)
-    prefetch_line(at);
-}
-
-void FlatTable::prefetch_matches(std::string_view name) const {
-  constexpr ptrdiff_t kTypicalRecord = 32;  // It may end in the next cache line.
-  const std::string_view all(reinterpret_cast<const char*>(tags()), size());
-  const auto tag = static_cast<char>(tag_of(name));
-  for (size_t index = all.find(tag); index != std::string_view::npos; index = all.find(tag, index + 1)) {
-    const uint8_t* const match = record(index);
-    prefetch_line(match);
-    prefetch_line(match + std::min(kTypicalRecord, trailer() - match));
-    if (index < ordered()) prefetch_line(words() + index * kWordBytes);
+  while (names.size() < most && ordered() > 0 && word(0) < limit) {
+    names.emplace_back(name(0));
+    erase(0);
   }
+  return names;
 }
 
 }  // namespace holdfast::node

@@ -33,15 +33,9 @@ namespace holdfast::node {
 
 class FlatTable {
  public:
-  struct Limits {
-    uint32_t elements, record_bytes;
-    bool allow(size_t count, size_t bytes) const { return count <= elements && bytes <= record_bytes; }
-  };
   // Adding or removing an element moves a part of the block. Within these limits, that costs about as much as the
   // allocations of a hash table.
-  static constexpr Limits kSmall{256, 8192};
-  // No limits may exceed these. They suit values that Redis keeps in a listpack, where it moves as many bytes.
-  static constexpr Limits kLargest{1024, INT16_MAX};
+  static constexpr size_t kMaxElements = 256, kMaxRecordBytes = 8192;
   static constexpr size_t kNone = SIZE_MAX;
 
   FlatTable();
@@ -69,7 +63,7 @@ class FlatTable {
   }
 
   // Converts a listpack of names and values in turn. Returns nothing if they exceed the limits.
-  static std::optional<FlatTable> of_pairs(const Listpack& pairs, Limits limits = kSmall);
+  static std::optional<FlatTable> of_pairs(const Listpack& pairs);
 
   std::string_view bytes() const { return {reinterpret_cast<const char*>(data_), bytes_}; }
   // Returns the block as a packed value, if it has at most `most` bytes.
@@ -83,9 +77,6 @@ class FlatTable {
     const ptrdiff_t end = bytes_ > Listpack::kPrefetchedBytes ? bytes_ - ptrdiff_t{Listpack::kPrefetchedBytes} : 0;
     for (ptrdiff_t at = bytes_ - 1; at >= end; at -= 64) touch(data_ + at);
   }
-  // These prefetch the rest of what a search in a large table reads. Each reads what the step before has prefetched.
-  void prefetch_index() const;
-  void prefetch_matches(std::string_view name) const;
   // Moves the block if it lies in a sparse slab.
   void compact(Compaction& work);
 
@@ -135,9 +126,9 @@ class FlatTable {
 
   // --- Changing. Texts must not lie in the table ---
   // Adds an unordered element at the end. Its name must be absent. These two return false and change nothing if the
-  // table would exceed the limits.
-  bool append(std::string_view name, std::string_view value = {}, Limits limits = kSmall);
-  bool set_value(size_t index, std::string_view value, Limits limits = kSmall);
+  // table would exceed its limits.
+  bool append(std::string_view name, std::string_view value = {});
+  bool set_value(size_t index, std::string_view value);
   // Gives an element a word, and moves it in front of the element that now has the index `before`, which is at most
   // ordered().
   void order(size_t index, size_t before, int64_t word);
@@ -174,6 +165,7 @@ class FlatTable {
   static size_t stored_bytes(std::string_view text) { return (text.size() < kLongText ? 1 : 2) + text.size(); }
   // Stores a text with its length, and returns the end.
   static uint8_t* put_text(uint8_t* to, std::string_view text);
+  static bool holds(size_t elements, size_t bytes) { return elements <= kMaxElements && bytes <= kMaxRecordBytes; }
 
   void set_counts(size_t size, size_t ordered);
   void reserve(size_t bytes);
@@ -185,8 +177,6 @@ class FlatTable {
   void shift_offsets(size_t offset, ptrdiff_t change);
   // Moves an element's offset and tag to another index.
   void move_index(size_t from, size_t to);
-  // Removes the first `count` elements, which must be ordered, and moves each remaining byte only once.
-  void erase_first(size_t count);
 
   uint8_t* data_ = nullptr;
   uint16_t bytes_ = 0, capacity_ = 0;

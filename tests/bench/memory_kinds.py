@@ -120,7 +120,7 @@ HASHES = Kind("Hash of ten small fields", user, 120)
 SETS = Kind("Set of five words", tags, 90)
 LISTS = Kind("List of five, 12 B each", jobs, 100)
 SORTED_SETS = Kind("Sorted set of five, 11 B each", ranking, 90)
-EXPIRING = Kind("Hash of 500 expiring fields", expiring_fields, 21_000, keys=KEYS // 100)
+EXPIRING = Kind("Hash of 500 expiring fields", expiring_fields, None, keys=KEYS // 100)
 KINDS = [COMPRESSED, SESSIONS, RANDOM, STRINGS, HASHES, SETS, LISTS, SORTED_SETS, EXPIRING]
 
 

@@ -90,7 +90,6 @@ size_t set_fields(Call& call, const FieldOptions& options, bool over, HashObject
   }
   if (call.cells != nullptr)
     call.cells->put(call.args[1], CellType::hash, call.args.subspan(options.fields.first, options.fields.count * 2), 2);
-  if (options.unit && !over) hash.expect_fields(options.fields.count, call.node.config().encodings);
   HashObject::Scratch scratch;
   for (size_t i = 0; i < options.fields.count; ++i) {
     const std::string_view field = options.fields.at(call, i);

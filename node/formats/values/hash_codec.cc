@@ -73,7 +73,6 @@ bool read_fields_with_expiry(RdbDecoder& in, const EncodingLimits& limits, uint6
   std::string field;
   std::string_view text;
   if (!in.read_length(count)) return false;
-  hash->expect_fields(count, limits);
   for (; count > 0; --count) {
     uint64_t expiry = 0;
     if (!in.read_length(expiry) || !in.read_string(field) || !in.read_text(text)) return false;
@@ -119,7 +118,6 @@ bool read_rdb_hash(RdbDecoder& in, const EncodingLimits& limits, std::optional<V
   std::string field;
   std::string_view text;
   if (!in.read_length(count)) return false;
-  hash->expect_fields(count, limits);
   for (; count > 0; --count) {
     if (!in.read_string(field) || !in.read_text(text)) return false;
     if (!hash->set(field, text, limits)) return in.corrupt(kDuplicate);
@@ -173,7 +171,6 @@ bool read_rdb_hash_valkey(RdbDecoder& in, const EncodingLimits& limits, std::opt
   uint64_t count = 0;
   std::string field, text;
   if (!in.read_length(count)) return false;
-  hash->expect_fields(count, limits);
   for (; count > 0; --count) {
     uint64_t expiry = 0;
     if (!in.read_string(field) || !in.read_string(text) || !in.read_little_endian(expiry, 8)) return false;

@@ -129,15 +129,15 @@ TEST(HashObject, AgreesWithAMapThroughRandomChangesInEveryForm) {
   }
 }
 
-void expect_flat_to_agree(size_t fields, size_t value_bytes) {
+TEST(HashObject, AgreesWithAMapWhileItStaysFlat) {
   SeededRandom random(1);
   HashObject hash;
   HashModel model;
-  hash.set("first", std::string(value_bytes, 'x'), {}, 1);
+  hash.set("first", std::string(100, 'x'), {});
   hash.erase("first");
   for (int step = 0; step < 5'000; ++step) {
-    const std::string field = std::to_string(random.below(fields));
-    const std::string value(random.below(value_bytes), 'v');
+    const std::string field = std::to_string(random.below(60));
+    const std::string value(random.below(100), 'v');
     const int64_t when = random.below(4) == 0 ? HashObject::kNoExpiry : static_cast<int64_t>(random.below(100));
     if (random.below(4) == 0) {
       ASSERT_EQ(hash.erase(field), model.erase(field) == 1);
@@ -149,42 +149,9 @@ void expect_flat_to_agree(size_t fields, size_t value_bytes) {
       model[field] = {value, when};
     }
     if (step % 10 != 0) continue;
-    for (const std::string& name : hash.remove_expired_elements(step % 100 == 0 ? 10 : 0, 20)) {
-      ASSERT_LT(model.at(name).expires_ms, 10);
-      model.erase(name);
-    }
     ASSERT_NO_FATAL_FAILURE(expect_equal(hash, model, static_cast<int64_t>(random.below(100))));
   }
   EXPECT_NE(hash.flat(), nullptr);
-}
-
-TEST(HashObject, AgreesWithAMapWhileItStaysFlat) {
-  expect_flat_to_agree(60, 100);
-  expect_flat_to_agree(512, 64);
-}
-
-TEST(HashObject, ExpiringFieldsStayFlatUntilThereAreTooManyOrOneIsLong) {
-  const EncodingLimits limits;
-  HashObject hash;
-  HashModel model;
-  for (int64_t i = 0; model.size() < limits.hash_entries; ++i) {
-    const auto& [field, known] = *model.emplace(std::to_string(i), Known{std::string(20, 'v'), i}).first;
-    hash.set(field, known.value, limits, known.expires_ms);
-  }
-  ASSERT_NE(hash.flat(), nullptr);
-  for (const auto& [field, value] : {std::pair{"more", std::string("v")}, {"0", std::string(65, 'v')}}) {
-    HashObject grown(hash);
-    HashModel expected = model;
-    grown.set(field, value, limits);
-    expected[field] = {value};
-    EXPECT_NE(grown.table(), nullptr) << field;
-    expect_equal(grown, expected, 100);
-  }
-  hash.expect_fields(limits.hash_entries, limits);
-  EXPECT_NE(hash.flat(), nullptr);
-  hash.expect_fields(limits.hash_entries + 1, limits);
-  EXPECT_NE(hash.table(), nullptr);
-  expect_equal(hash, model, 100);
 }
 
 TEST(HashObject, ChangesItsFormAtTheBounds) {

@@ -100,7 +100,7 @@ TEST(SetObject, WithALongMemberIsFlatUntilItOutgrowsALimit) {
         ASSERT_EQ(set.encoding(), "hashtable");
       }
       EXPECT_GT(model.size(), 20u);
-      EXPECT_LE(model.size(), std::min<uint64_t>(most, FlatTable::kSmall.elements) + 1);
+      EXPECT_LE(model.size(), std::min<uint64_t>(most, FlatTable::kMaxElements) + 1);
     }
   }
 }

@@ -73,7 +73,7 @@ TEST_F(FlatValues, IntegersThatOutgrowAFlatTableAsTextAreKept) {
 }
 
 TEST_F(FlatValues, FieldsExpireInEveryFormWhereverTheKeyHasGone) {
-  for (const int fields : {3, 100, 300, 600}) {
+  for (const int fields : {3, 100, 300}) {
     SCOPED_TRACE(fields);
     run("HSET h" + series(" field{0} value{0}", 0, fields));
     run("HPEXPIRE h 20 FIELDS 1 field0");

@@ -103,33 +103,6 @@ TEST(FlatTable, AgreesWithAVectorThroughRandomChangesInOwnAndLentMemory) {
   }
 }
 
-TEST(FlatTable, TakesAnyNumberOfOrderedElementsFromAFullTable) {
-  for (uint64_t seed = 1; seed <= 8; ++seed) {
-    SCOPED_TRACE(seed);
-    SeededRandom random(seed);
-    FlatTable table;
-    // Short values reach the limit of elements, and long ones that of bytes.
-    const auto value = [&] { return std::string(random.below(seed * seed * 4), 'v'); };
-    while (table.append(std::to_string(table.size()), value(), FlatTable::kLargest)) {
-      if (random.below(10) == 0) continue;
-      const auto word = static_cast<int64_t>(seed % 2 == 0 ? table.size() : random.below(1000));
-      const auto not_later = [&](int64_t other, size_t) { return other <= word; };
-      table.order(table.size() - 1, table.partition_point(not_later), word);
-    }
-    FlatModel model = elements_of(table);
-    for (int64_t limit = 0; table.ordered() > 0; limit += static_cast<int64_t>(random.below(40))) {
-      const size_t most = random.below(40);
-      std::vector<std::string> due;
-      while (due.size() < most && model.front().word.value_or(limit) < limit) {
-        due.push_back(model.front().name);
-        model.erase(model.begin());
-      }
-      ASSERT_EQ(table.take_below(limit, most), due);
-      ASSERT_EQ(elements_of(table), model);
-    }
-  }
-}
-
 TEST(FlatTable, ComesFromAListpack) {
   SeededRandom random(1);
   Listpack pairs;
@@ -149,15 +122,15 @@ TEST(FlatTable, ComesFromAListpack) {
 TEST(FlatTable, RefusesAListpackWhoseIntegersAreTooLongAsText) {
   Listpack pairs;
   for (int i = 0; i < 250; ++i) pairs.append_pair(std::to_string(INT64_MAX - i), std::to_string(INT64_MIN + i));
-  ASSERT_LT(pairs.size_bytes(), FlatTable::kSmall.record_bytes);
+  ASSERT_LT(pairs.size_bytes(), FlatTable::kMaxRecordBytes);
   EXPECT_FALSE(FlatTable::of_pairs(pairs));
 }
 
 TEST(FlatTable, RefusesToExceedItsLimits) {
   FlatTable many;
-  for (size_t i = 0; i < FlatTable::kSmall.elements; ++i) ASSERT_TRUE(many.append(std::to_string(i)));
+  for (size_t i = 0; i < FlatTable::kMaxElements; ++i) ASSERT_TRUE(many.append(std::to_string(i)));
   EXPECT_FALSE(many.append("more"));
-  const std::string half(FlatTable::kSmall.record_bytes / 2, 'x');
+  const std::string half(FlatTable::kMaxRecordBytes / 2, 'x');
   FlatTable wide;
   ASSERT_TRUE(wide.append("a", half));
   ASSERT_TRUE(wide.append("b", "short"));
