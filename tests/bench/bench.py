@@ -35,6 +35,8 @@ class Bench:
     makes: list[Make]
     scale: str  # full, quick or smoke
     documents: pathlib.Path | None = None  # a directory with JSON documents that replace the generated ones
+    split: int = 1  # The groups that measure steady loads divide each turn into this many.
+    only: str = ""  # a regular expression that selects the loads of those groups by their titles
     round: int = 0
     samples: list[dict[str, Any]] = dataclasses.field(default_factory=list)
     failures: list[dict[str, Any]] = dataclasses.field(default_factory=list)
@@ -49,6 +51,9 @@ class Bench:
 
     def size(self, full: Size, quick: Size, smoke: Size) -> Size:
         return {"full": full, "quick": quick, "smoke": smoke}[self.scale]
+
+    def selects(self, work: str) -> bool:
+        return re.search(self.only, work) is not None
 
     def keys(self) -> int:
         return self.size(MILLION, MILLION, 2_000)
@@ -95,6 +100,8 @@ class Bench:
 
     def take_turns(self, what: str, servers: Sequence[Server], measure: Callable[[Server, int], None], pieces: int = 0) -> None:
         """Calls measure(server, piece) for each of these paused servers, which runs only during its turn."""
+        if not self.selects(what):
+            return
         for piece in range(pieces or self.size(3, 2, 1)):
             for server in servers:
                 with self.attempt(what, server.make), server.resumed():

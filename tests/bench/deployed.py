@@ -85,7 +85,8 @@ def measure(bench: Bench, deployment: Deployment, traffic: Traffic, piece: int) 
     front, shape = proxy or group.primary, {"connections": traffic.connections, "pipeline": traffic.pipeline}
     figures = load_anew(
         front, traffic.command, others=[server for server in (*group.nodes, *group.sentinels) if server is not front],
-        watch=group.primary.pid, keys=min(KEYS, bench.keys()), random_rate=traffic.rate, **shape, **bench.length(TURN_SECONDS, **shape),
+        watch=group.primary.pid, keys=min(KEYS, bench.keys()), random_rate=traffic.rate, **shape,
+        **bench.length(TURN_SECONDS / bench.split, **shape),
     )  # fmt: skip
     deployment.finish_writing()
     if figures["nulls"]:
@@ -105,7 +106,9 @@ def deployed(bench: Bench) -> None:
     """The idle groups keep running, because their sentinels and leases would notice a pause."""
     with contextlib.ExitStack() as stack:
         deployments = start(bench, stack)
-        for piece, traffic in itertools.product(range(bench.size(3, 2, 1)), TRAFFIC):
+        for piece, traffic in itertools.product(range(bench.size(3, 2, 1) * bench.split), TRAFFIC):
             for deployment in deployments[::-1] if piece % 2 else deployments:
+                if not bench.selects(deployment.work(traffic)):
+                    continue
                 with bench.attempt(deployment.work(traffic), deployment.group.make):
                     measure(bench, deployment, traffic, piece)

@@ -45,13 +45,15 @@ def ready_group(bench: Bench, group: ReplicatedGroup, sentinels: bool) -> Replic
 def take_turns(bench: Bench, targets: list[Target], command: str) -> None:
     """The idle groups keep running, because their sentinels and leases would notice a pause."""
     for shape, options in SHAPES.items():
-        for piece in range(bench.size(2, 2, 1)):
+        for piece in range(bench.size(2, 2, 1) * bench.split):
             for target in targets[::-1] if (bench.round + piece) % 2 else targets:
                 work, group = title(command.split()[0], shape, target.way), target.group
+                if not bench.selects(work):
+                    continue
                 with bench.attempt(work, group.make):
                     figures = load_anew(
                         target.front, command, others=[node for node in group.nodes if node is not target.front],
-                        keys=min(KEYS, bench.keys()), **options, **bench.length(0.3, **options), **target.options,
+                        keys=min(KEYS, bench.keys()), **options, **bench.length(0.3 / bench.split, **options), **target.options,
                     )  # fmt: skip
                     group.wait_for_replicas()
                     bench.record_load(work, target.front, piece, figures)

@@ -82,7 +82,8 @@ def run_works(bench: Bench, works: list[Work], seconds: float) -> None:
     with bench.paused_servers(bench.fill, floor=any(work.floor for work in works), **options) as servers:
         for work in works:
             taking_part = [server for server in servers if work.floor or server.make.name != FLOOR]
-            bench.take_turns(work.title, taking_part, functools.partial(measure_work, bench, work, seconds))
+            measure = functools.partial(measure_work, bench, work, seconds / bench.split)
+            bench.take_turns(work.title, taking_part, measure, pieces=bench.size(3, 2, 1) * bench.split)
 
 
 def measure_work(bench: Bench, work: Work, seconds: float, server: Server, piece: int) -> None:

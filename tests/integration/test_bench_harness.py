@@ -183,6 +183,21 @@ def test_compares_two_builds_and_writes_no_page(tmp_path):
     assert [path.name for path in written(tmp_path)] == ["samples.json"]
 
 
+def test_a_comparison_repeats_selected_loads_in_more_turns(tmp_path):
+    groups = ["deployed", "string", "proxy"]
+    run(tmp_path, f"--against={BIN / 'holdfast-node'}", "--split=2", "--only=^GET$|^SET, 1 client, direct", *groups)
+    results = json.loads((tmp_path / "samples.json").read_text())
+    for group, work in zip(groups, ("GET", "GET", "SET, 1 client, direct")):
+        turns = sorted((sample["work"], sample["make"], sample["piece"]) for sample in results[group]["samples"])
+        assert turns == [(work, make, piece) for make in ("holdfast", "other") for piece in (0, 1)]
+
+
+@pytest.mark.parametrize("option", ["--only=GET", "--split=2"])
+def test_the_page_has_all_loads_and_whole_turns(tmp_path, option):
+    assert "need --against" in run(tmp_path, option, status=2)
+    assert not written(tmp_path)
+
+
 def test_named_groups_print_their_tables_and_write_no_page(tmp_path):
     groups = ["threads", "load", "aof", *(["types", "tls", "caching", "memory-large", "stalls", "save", "sync"] if LONG else [])]
     output = run(tmp_path, *WITH_DEBIANS_REDIS, *groups)
