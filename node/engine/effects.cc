@@ -97,9 +97,10 @@ void Effects::flush_pending(Wrap wrap) {
   feed_all(together);
   feed({Effect::kNoDb, kExec}, reach);
   feed_all(std::span(behind.begin(), behind.end()));
-  // At a site, every write passes through this list.
-  constexpr size_t kMaxReusedEffects = 256;
-  if (!has_record || !pending_.empty() || pending.capacity() > kMaxReusedEffects) return;
+  // Every write passes through this list at a site, and on a replica whose primary serves a proxy. There, one
+  // transaction can contain all writes of the primary's turn.
+  constexpr size_t kMaxReusedEffects = 1024;
+  if (!pending_.empty() || pending.capacity() > kMaxReusedEffects) return;
   pending.clear();
   pending_.swap(pending);
 }
