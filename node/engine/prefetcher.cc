@@ -124,7 +124,9 @@ constexpr uint32_t kOfObjects =
     const auto& args = requests[static_cast<size_t>(&known - batch_.data())].args;
     if (it.end && it.object->type() != ValueType::list) it.end.reset();
     const auto element = static_cast<size_t>(known.command->spec->element);
-    if (element == 0 || element >= args.size() || (it.table = it.object->table()) == nullptr) continue;
+    if (element == 0 || element >= args.size()) continue;
+    it.table = it.object->table();
+    if (it.table == nullptr) continue;
     known.hashes.element = it.table->hash_ahead(args[element]);
     it.trail.hash = known.hashes.element.hash;
   }
