@@ -141,7 +141,7 @@ def test_many_primaries_are_failed_over_in_time(kind, down_after_ms):
 
         AT_REST[kind, down_after_ms] = cpu
         if PRIMARIES >= 1000 and {(HOLDFAST, down_after_ms), (REDIS, down_after_ms)} <= AT_REST.keys():
-            # The goal of 0.5 is narrowly missed (tests/bench/README.md), so this limit only catches regressions.
+            # The goal of 0.5 is missed (tests/bench/README.md), so this limit only catches regressions.
             time_limit(AT_REST[HOLDFAST, down_after_ms] <= 0.6 * AT_REST[REDIS, down_after_ms])
         assert None not in sdown + switched
         if kind == HOLDFAST:
