@@ -192,6 +192,10 @@ def test_a_comparison_repeats_selected_loads_in_more_turns(tmp_path):
         assert turns == [(work, make, piece) for make in ("holdfast", "other") for piece in (0, 1)]
 
 
+def test_a_comparison_fails_if_it_selects_no_load(tmp_path):
+    assert "matches no load" in run(tmp_path, f"--against={BIN / 'holdfast-node'}", "--only=misspelled", "string", status=1)
+
+
 @pytest.mark.parametrize("option", ["--only=GET", "--split=2"])
 def test_the_page_has_all_loads_and_whole_turns(tmp_path, option):
     assert "need --against" in run(tmp_path, option, status=2)
