@@ -73,14 +73,14 @@ void RespLink::readable() {
   if (more) stream_->read_again();
 }
 
-// Called once more after everything has been read: an end that came with the last bytes raises no event of its own.
 bool RespLink::receive() {
   const Transfer got = stream_->read_some(received);
   if (got.count > 0) {
     take_input({received.data(), got.count});
-    return state_ == State::up && !dying_;
-  }
-  if (got.must_wait()) {
+    if (state_ != State::up || dying_) return false;
+    if (got.status != IoStatus::drained) return true;
+    stream_->check_for_end();
+  } else if (got.must_wait()) {
     stream_->wait_readable(got.status);
   } else if (got.status == IoStatus::ended) {
     fail_later({"Server closed the connection", 0});

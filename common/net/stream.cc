@@ -1,9 +1,11 @@
 #include "common/net/stream.h"
 
 #include <fcntl.h>
+#include <poll.h>
 
 #include <boost/asio/post.hpp>
 #include <utility>
+#include <vector>
 
 #include "common/net/watched_descriptor.h"
 
@@ -73,6 +75,36 @@ class Stream::Notifier final : public WatchedDescriptor, public std::enable_shar
   }
 };
 
+// The streams of one event loop that wait for check_for_end().
+class Stream::EndChecks final : public boost::asio::execution_context::service {
+ public:
+  static inline boost::asio::execution_context::id id;
+
+  explicit EndChecks(boost::asio::execution_context& context) : service(context) {}
+
+  void add(const std::shared_ptr<Notifier>& notifier, int fd) {
+    if (notifiers_.empty()) boost::asio::post(notifier->executor(), [this] { check(); });
+    notifiers_.push_back(notifier);
+    sockets_.push_back({.fd = fd, .events = POLLIN});
+  }
+
+ private:
+  void shutdown() override { notifiers_.clear(); }
+
+  // A stream that was closed meanwhile ignores read_again(), so it does not matter who has its descriptor now.
+  void check() {
+    const bool failed = ::poll(sockets_.data(), sockets_.size(), 0) < 0;
+    for (size_t i = 0; i < sockets_.size(); ++i) {
+      if (failed || sockets_[i].revents != 0) notifiers_[i]->read_again();
+    }
+    notifiers_.clear();
+    sockets_.clear();
+  }
+
+  std::vector<std::shared_ptr<Notifier>> notifiers_;
+  std::vector<pollfd> sockets_;
+};
+
 Stream::Stream(boost::asio::io_context& io, std::unique_ptr<Transport> transport, StreamEvents& events)
     : transport_(std::move(transport)), notifier_(std::make_shared<Notifier>(io, events)) {
   (void)::fcntl(fd(), F_SETFL, ::fcntl(fd(), F_GETFL) | O_NONBLOCK);
@@ -97,6 +129,11 @@ std::unique_ptr<Transport> Stream::release() {
 bool Stream::waits_writable() const { return notifier_->waits_writable(); }
 
 void Stream::read_again() { notifier_->read_again(); }
+
+void Stream::check_for_end() {
+  boost::asio::execution_context& context = notifier_->executor().context();
+  boost::asio::use_service<EndChecks>(context).add(notifier_, fd());
+}
 
 void Stream::wait_readable(IoStatus wanted) {
   if (wanted == IoStatus::wants_write) notifier_->read_when_writable();  // Input raises an event by itself.

@@ -2,8 +2,8 @@
 // only, except for reads and writes.
 //
 // Events are edge-triggered (watched_descriptor.h), so a short read needs no second one: new bytes raise a new event.
-// But an end of the stream (FIN) that had arrived together with the bytes raises none. The owner must read once more
-// later, as Server does a moment after the client falls silent.
+// But an end of the stream (FIN) that had arrived together with the bytes raises none. The owner must call
+// check_for_end(), or read once more later, as Server does a moment after the client falls silent.
 #pragma once
 
 #include <memory>
@@ -22,7 +22,7 @@ namespace holdfast::net {
 class StreamEvents {
  public:
   // Called for every event and after read_again(): there may be bytes, an end or an error to read. An end that arrived
-  // with the last bytes raises no event of its own, so read once more after `drained`.
+  // with the last bytes raises no event of its own, so check for it after `drained`.
   virtual void readable() = 0;
   // Called once after wait_writable(), when the write can continue.
   virtual void writable() = 0;
@@ -64,6 +64,9 @@ class Stream {
 
   // Calls readable() once, soon, without an event: for a reader that has not read everything.
   void read_again();
+  // For a reader that has drained the stream: calls readable() soon if there is an end, an error or more to read. The
+  // streams that ask during one iteration of the event loop share a single system call.
+  void check_for_end();
   // Calls readable() once a read that has to wait can continue. `wanted` is the status of that read.
   void wait_readable(IoStatus wanted);
   // Calls writable() once a write that has to wait can continue. `wanted` is the status of that write.
@@ -77,6 +80,7 @@ class Stream {
 
  private:
   class Notifier;
+  class EndChecks;
 
   std::unique_ptr<Transport> transport_;
   std::shared_ptr<Notifier> notifier_;

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 
+#include <array>
 #include <boost/asio/post.hpp>
 #include <functional>
 #include <optional>
@@ -85,6 +86,36 @@ TEST_P(StreamEventsTest, ADestroyedStreamsEventsReachNeitherItNorItsSuccessor) {
   EXPECT_EQ(first_.reads + first_.writes + successor.reads + successor.writes, 0);
   successor.call();
   io_.poll();
+  EXPECT_EQ(successor.reads, 1);
+}
+
+TEST_P(StreamEventsTest, ACheckReportsOnlyTheStreamWhoseEndCameWithItsLastBytes) {
+  for (Caller* caller : {&first_, &second_}) {
+    caller->stream->start(GetParam());
+    caller->call();
+  }
+  second_.other_end.reset();
+  io_.poll();
+  std::array<char, 8> bytes{};
+  for (Caller* caller : {&first_, &second_}) {
+    ASSERT_EQ(caller->stream->read_some(bytes).status, IoStatus::drained);
+    caller->stream->check_for_end();
+  }
+  io_.poll();
+  EXPECT_EQ(first_.reads, 1);
+  EXPECT_EQ(second_.reads, 2);
+  EXPECT_EQ(second_.stream->read_some(bytes).status, IoStatus::ended);
+}
+
+TEST_P(StreamEventsTest, ADestroyedStreamsCheckReachesNeitherItNorItsSuccessor) {
+  first_.stream->start(GetParam());
+  first_.stream->check_for_end();
+  first_.stream.reset();
+  Caller successor(io_);
+  successor.stream->start(GetParam());
+  successor.call();
+  io_.poll();
+  EXPECT_EQ(first_.reads, 0);
   EXPECT_EQ(successor.reads, 1);
 }
 
