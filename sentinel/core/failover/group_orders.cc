@@ -5,6 +5,7 @@
 #include <set>
 
 #include "sentinel/core/failover/failover_writer.h"
+#include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/peers/backing.h"
 #include "sentinel/core/peers/configuration_survey.h"
 #include "sentinel/core/rules/adapter.h"
@@ -91,10 +92,15 @@ std::optional<RunId> GroupOrders::id_for_primary(const Step& step, const Monitor
   RunId first_sentinel = step.setup.run_id;
   for (const auto& [id, view] : p.peers) first_sentinel = std::min(first_sentinel, id);
   std::set<Endpoint> members{p.node->address};
-  for (const auto& [address, replica] : p.replicas) {
-    if (!replica->belongs_to_other_group && !replica->hearsay) members.insert(address);
-  }
+  std::set<RunId> voters;
+  for_each_member(p, [&](const Node& node) {
+    if (node.belongs_to_other_group || node.hearsay) return;
+    members.insert(node.address);
+    if (node.info.strict) voters.insert(node.info.strict->copy);
+  });
   std::string text = first_sentinel.str() + p.name;
+  // A group that is recreated from the same config files must not trust the records on its predecessor's volumes.
+  if (!voters.empty()) text += voters.begin()->str();
   for (const Endpoint& member : members) text += ' ' + address_text(member);
   uint64_t seed = 0;
   for (const char c : text) seed = SeededRandom(seed ^ static_cast<unsigned char>(c)).next();

@@ -1,4 +1,4 @@
-// The ID of a classic group in strict mode, whose first primary fails before every sentinel has learned it.
+// The ID of a classic group in strict mode. Its first primary may fail before every sentinel has learned it.
 #include <gtest/gtest.h>
 
 #include "tests/unit/sentinel/core/identity_lines.h"
@@ -9,8 +9,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-struct StrictGroupId : testing::Test, StrictHarness {
-  StrictGroupId() {
+struct GroupWithoutId : StrictHarness {
+  explicit GroupWithoutId(PersistentState state = strict_state()) : StrictHarness(std::move(state)) {
     for (const Endpoint& peer : {kPeer1, kPeer2}) server(peer).configured = {.address = kPrimary, .epoch = 4};
     for (const Endpoint& node : {kPrimary, kReplica1, kReplica2}) report(node, std::nullopt);
   }
@@ -45,6 +45,24 @@ struct StrictGroupId : testing::Test, StrictHarness {
     run_for(5s);
   }
 };
+
+struct StrictGroupId : testing::Test, GroupWithoutId {};
+
+TEST_F(StrictGroupId, DiffersWhenTheGroupIsRecreatedFromTheSameConfigFiles) {
+  const GroupRecord record = record_of(4, 2, {id('4'), id('5'), id('6')}, kKeepers);
+  PersistentState state = strict_state();
+  state.primaries[0].record = record;
+  GroupWithoutId recreated(state);
+  recreated.nodes[kPrimary].record = record;
+  for (auto& [address, keeper] : recreated.keepers) keeper.record = record;
+  for (auto voter = record.voters.begin(); auto& [address, node] : recreated.nodes) node.copy = *voter++;
+  recreated.tell();
+
+  begin();
+  recreated.begin();
+  ASSERT_TRUE(id_sent_to(kPrimary) && recreated.id_sent_to(kPrimary));
+  EXPECT_NE(id_sent_to(kPrimary), recreated.id_sent_to(kPrimary));
+}
 
 TEST_F(StrictGroupId, IsTheSameForTheNextPrimary) {
   begin();
