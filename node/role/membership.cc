@@ -520,9 +520,12 @@ std::string Membership::info() const {
   for (const auto& [address, at] : holding_) {
     if (env_.clock.now() - at <= kHoldingIsNews) holding.push_back(address);
   }
+  // A copy's sentinels would adopt a follower without entries, and their first order would end its hold.
+  Identity own = describe();
+  if (own.holding && !own.joined) own.entries = guard_.source_entries();
   std::string text = fmt::format(
       "identity:{}\r\ngroup_id:{}\r\ngroup_epoch:{}\r\ngroup_members:{}\r\nhold_reason:{}\r\nholding_replicas:{}\r\n",
-      text_of(describe()), state_.group ? state_.group->view() : "", state_.epoch, address_list(state_.members),
+      text_of(own), state_.group ? state_.group->view() : "", state_.epoch, address_list(state_.members),
       name_of(guard_.hold()), address_list(holding));
   std::string watchers;
   bool has_other_name = false;  // one is enough, and a node may be monitored under hundreds

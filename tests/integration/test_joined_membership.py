@@ -96,8 +96,15 @@ def test_a_restarted_follower_keeps_its_data_from_a_copy_until_it_gets_replicaof
     production.assert_has([])
     follower.start(["node"])
     follower.node.wait_log("keeps its data and does not sync.* a failover. To sync anyway, send it REPLICAOF")
-    assert follower.node.info("keyspace")["db0"]["keys"] == len(KEYS)
     with follower.node.client() as client:
+        def closed_connections() -> int:
+            info = client.info()
+            return info["total_connections_received"] - info["connected_clients"]
+
+        # The primary reports the follower to its three sentinels. Each closes two connections whenever it rejects a node.
+        enough = closed_connections() + 12
+        poll(lambda: closed_connections() >= enough or not client.info("keyspace"), 60, "the copy's sentinels have seen the follower")
+        assert client.dbsize() == len(KEYS)
         client.execute_command("REPLICAOF", *production.wait_primary().node.address)
     poll(lambda: follower.replication()["master_link_status"] == "up" and not follower.node.info("keyspace"), 20, "the follower syncs")
 
