@@ -23,13 +23,19 @@ bool SiteDurability::has_site_name(const ReplicaRow& replica) const {
   return identity != nullptr && identity->site == env_.config.site_name;
 }
 
+// A replica still counts while it reconnects, as each one without the name does when this node gets its site-name.
 bool SiteDurability::replicas_have_site_name() const {
-  return std::ranges::all_of(env_.links.replicas(),
-                             [this](const ReplicaRow& row) { return has_site_name(row) || !may_be_promoted(row); });
+  auto absent = unnamed_;
+  for (const ReplicaRow& row : env_.links.replicas()) {
+    if (may_be_promoted(row) && !has_site_name(row)) return false;
+    absent.erase({row.ip, row.port});
+  }
+  return absent.empty();
 }
 
 void SiteDurability::expect_replicas() {
   successors_.clear();
+  unnamed_.clear();
   expected_replicas_ = membership_.known_replicas();
   expected_until_ = env_.clock.now() + sites::Rounds::kAbsentReplicaTimeout;
 }
@@ -41,15 +47,15 @@ void SiteDurability::note_replicas() {
   for (const ReplicaRow& row : env_.links.replicas()) {
     if (row.state != "online") continue;
     ++online;
-    if (may_be_promoted(row) && has_site_name(row)) {
-      successors_[{row.ip, row.port}] = now - Seconds(row.lag_s);
-    } else {
-      successors_.erase({row.ip, row.port});
-    }
+    const Endpoint address{row.ip, row.port};
+    successors_.erase(address);
+    unnamed_.erase(address);
+    if (may_be_promoted(row)) (has_site_name(row) ? successors_ : unnamed_)[address] = now - Seconds(row.lag_s);
   }
   if (online >= expected_replicas_) expected_replicas_ = 0;
-  std::erase_if(successors_,
-                [&](const auto& each) { return now - each.second >= sites::Rounds::kAbsentReplicaTimeout; });
+  const auto is_gone = [&](const auto& each) { return now - each.second >= sites::Rounds::kAbsentReplicaTimeout; };
+  std::erase_if(successors_, is_gone);
+  std::erase_if(unnamed_, is_gone);
 }
 
 // No fsync is requested. A site's AOF is synced at least every second, and rounds would otherwise make that ten times.

@@ -43,6 +43,7 @@ class SiteDurability {
   const StrictMachine& strict_;
   std::map<int64_t, Offsets> tickets_;      // the latest ones
   std::map<Endpoint, Instant> successors_;  // the replicas that could continue this site, and when they were last heard
+  std::map<Endpoint, Instant> unnamed_;     // the same for promotable replicas without its name
   size_t expected_replicas_ = 0;
   Instant expected_until_;
 };

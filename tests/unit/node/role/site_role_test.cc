@@ -160,6 +160,31 @@ TEST_F(SiteRoleTest, OnlyPromotableReplicasNeedTheName) {
   EXPECT_EQ(check(report()), Durability::reached);
 }
 
+TEST_F(SiteRoleTest, AReplicaWithoutTheNameCountsWhileItReconnects) {
+  start_as_primary();
+  const SiteDurability& group = role_.site_durability();
+  greet("");
+  role_.replicas_changed();
+  const auto rows = std::exchange(env_.rows, {});
+  role_.replicas_changed();
+  EXPECT_FALSE(group.replicas_have_site_name());
+  env_.rows = rows;
+  greet("paris");
+  EXPECT_TRUE(group.replicas_have_site_name());
+}
+
+TEST_F(SiteRoleTest, AReplicaWithoutTheNameIsForgottenAfterTenSeconds) {
+  start_as_primary();
+  greet("");
+  role_.replicas_changed();
+  env_.rows.clear();
+  for (const bool forgotten : {false, true}) {
+    env_.run_for(Seconds(5));
+    role_.replicas_changed();
+    EXPECT_EQ(role_.site_durability().replicas_have_site_name(), forgotten);
+  }
+}
+
 TEST_F(SiteRoleTest, AReportWaitsForTheReplicaAndTheAof) {
   start_as_primary();
   greet("paris");
