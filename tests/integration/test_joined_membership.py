@@ -104,7 +104,7 @@ def test_a_restarted_follower_keeps_its_data_from_a_copy_until_it_gets_replicaof
         # The primary reports the follower to its three sentinels. Each closes two connections whenever it rejects a node.
         enough = closed_connections() + 12
         poll(lambda: closed_connections() >= enough or not client.info("keyspace"), 60, "the copy's sentinels have seen the follower")
-        assert client.dbsize() == len(KEYS)
+        assert client.info("keyspace")["db0"]["keys"] == len(KEYS)
         client.execute_command("REPLICAOF", *production.wait_primary().node.address)
     poll(lambda: follower.replication()["master_link_status"] == "up" and not follower.node.info("keyspace"), 20, "the follower syncs")
 
