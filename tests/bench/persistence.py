@@ -62,9 +62,10 @@ def durability(bench: Bench) -> None:
         load(server, "SET key:{seq} {value}", requests=keys, pipeline=32)
 
     def measure(work: str, server: Server, piece: int) -> None:
-        """The turn is long enough to include an fsync of `everysec`."""
-        bench.record_load(work, server, piece, load_anew(server, SET.command, keys=keys, connections=50, **bench.length(1.1, 50)))
+        """An undivided turn is long enough to include an fsync of `everysec`."""
+        length = bench.length(1.1 / bench.split, 50)
+        bench.record_load(work, server, piece, load_anew(server, SET.command, keys=keys, connections=50, **length))
 
     for work, options in AOF_WORKS.items():
         with bench.paused_servers(fill, appendonly="yes", **options, **NO_REWRITE) as servers:
-            bench.take_turns(work, servers, functools.partial(measure, work), pieces=1)
+            bench.take_turns(work, servers, functools.partial(measure, work), pieces=bench.split)

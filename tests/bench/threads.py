@@ -31,7 +31,7 @@ def main_thread(bench: Bench) -> None:
 
         def measure(works: dict[str, int]) -> None:
             for work, pipeline in works.items():
-                bench.take_turns(work, servers, functools.partial(measure_main_thread, bench, work, pipeline), pieces=1)
+                bench.take_turns(work, servers, functools.partial(measure_main_thread, bench, work, pipeline), pieces=bench.split)
 
         measure(MAIN_THREAD_WORKS)
         with backlog(servers):
@@ -63,10 +63,10 @@ def measure_main_thread(bench: Bench, work: str, pipeline: int, server: Server, 
     shape = {"connections": CLIENTS, "pipeline": pipeline}
     # The counters are read while the load runs, because Valkey activates its threads only under load.
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        running = pool.submit(load_anew, server, SET.command, keys=bench.keys(), **shape, **bench.length(1.5, **shape))
-        time.sleep(bench.size(0.7, 0.7, 0))
+        running = pool.submit(load_anew, server, SET.command, keys=bench.keys(), **shape, **bench.length(1.5 / bench.split, **shape))
+        time.sleep(bench.size(0.7, 0.7, 0) / bench.split)
         before = counters()
-        concurrent.futures.wait([running], timeout=bench.size(1, 1, None))
+        concurrent.futures.wait([running], timeout=bench.size(1 / bench.split, 1 / bench.split, None))
         commands, main, total = (after - earlier for after, earlier in zip(counters(), before))
         figures = running.result()
     bench.record(work, server.make, figures["noise"], piece, main_us=1e6 * main / commands, cpu_us=1e6 * total / commands)

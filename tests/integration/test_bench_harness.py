@@ -184,10 +184,16 @@ def test_compares_two_builds_and_writes_no_page(tmp_path):
 
 
 def test_a_comparison_repeats_selected_loads_in_more_turns(tmp_path):
-    groups = ["deployed", "string", "proxy"]
-    run(tmp_path, f"--against={BIN / 'holdfast-node'}", "--split=2", "--only=^GET$|^SET, 1 client, direct", *groups)
+    groups = {
+        "deployed": "GET",
+        "string": "GET",
+        "proxy": "SET, 1 client, direct",
+        "main-thread": "SET, `io-threads 4`",
+        "durability": "`appendfsync always`",
+    }
+    run(tmp_path, f"--against={BIN / 'holdfast-node'}", "--split=2", f"--only=^({'|'.join(groups.values())})$", *groups)
     results = json.loads((tmp_path / "samples.json").read_text())
-    for group, work in zip(groups, ("GET", "GET", "SET, 1 client, direct")):
+    for group, work in groups.items():
         turns = sorted((sample["work"], sample["make"], sample["piece"]) for sample in results[group]["samples"])
         assert turns == [(work, make, piece) for make in ("holdfast", "other") for piece in (0, 1)]
 
