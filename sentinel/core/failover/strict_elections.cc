@@ -247,7 +247,9 @@ bool consider_strict_election(Step& step, MonitoredPrimary& p) {
         step.now + std::max<Nanos>(p.election_timeout(step.timings), 2 * p.settings.failover_timeout);
   }
   stand_for_election(step, p,
-                     {.finishing = reason != Reason::down && reason != Reason::begins, .succession = Succession{}});
+                     {.finishing = reason != Reason::down && reason != Reason::begins,
+                      .beginning = reason == Reason::begins,
+                      .succession = Succession{}});
   return true;
 }
 

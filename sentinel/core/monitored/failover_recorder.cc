@@ -64,6 +64,14 @@ void blame_sickness(FailoverRecord& record, const MonitoredPrimary& primary, Ins
   record.reason = describe(*sickness);
 }
 
+std::string trigger_of(const MonitoredPrimary& primary) {
+  const Failover& failover = *primary.failover;
+  if (failover.beginning || failover.finishing) return "strict";
+  if (failover.forced) return "forced";
+  if (failover.settling) return "settled";
+  return primary.tenure.yielded ? "emptied" : "crash";
+}
+
 }  // namespace
 
 std::vector<CandidateVerdict> judge_replicas(const MonitoredPrimary& primary, const Node* chosen, Instant now,
@@ -120,11 +128,7 @@ std::optional<FailoverRecord> FailoverRecorder::observe(Event event, const Monit
 void FailoverRecorder::begin(const MonitoredPrimary& primary, Instant now) {
   FailoverRecord record{.primary = primary.name,
                         .epoch = primary.failover->epoch,
-                        .trigger = primary.failover->finishing  ? "strict"
-                                   : primary.failover->forced   ? "forced"
-                                   : primary.failover->settling ? "settled"
-                                   : primary.tenure.yielded     ? "emptied"
-                                                                : "crash",
+                        .trigger = trigger_of(primary),
                         .result = {},
                         .from = primary.node->address,
                         .to = {},

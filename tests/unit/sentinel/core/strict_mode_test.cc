@@ -345,6 +345,8 @@ TEST(StrictMode, BeginsWithTheVotesOfAllSentinels) {
   const size_t given = harness.orders.size();
   harness.run_for(20s);
   EXPECT_EQ(harness.orders.size(), given);
+  ASSERT_EQ(harness.records.size(), 1u);
+  EXPECT_EQ(harness.records.back().trigger, "strict");
 }
 
 TEST(StrictMode, DoesNotBeginWithARedisSentinelAndSaysWhichItIs) {
