@@ -38,6 +38,34 @@ def test_keys_of_a_lost_slot_leave_the_node_its_replica_and_its_log(space):
     assert loser.cli("CLUSTER", "COUNTKEYSINSLOT", SLOT).strip() == "0"
 
 
+def test_a_slot_that_moves_on_without_setslot_migrating_keeps_its_keys(space):
+    """Its source has just imported it, and goes on importing other slots."""
+    nodes = Cluster(space, kinds=(HOLDFAST,) * 3).create(0).nodes
+    last, middle, first = nodes
+    ids, clients = {node: node_id(node) for node in nodes}, {node: node.client() for node in nodes}
+
+    def setslot(node, slot, state, other):
+        clients[node].execute_command("CLUSTER", "SETSLOT", slot, state, ids[other])
+
+    def move_to_middle(slot):
+        setslot(middle, slot, "IMPORTING", first)
+        setslot(first, slot, "MIGRATING", middle)
+        for node in (middle, first):
+            setslot(node, slot, "NODE", middle)
+
+    move_to_middle(SLOT)
+    poll(lambda: f":{middle.port}" in last.cli("GET", "{a}"), 20, "the third node has heard of the move")
+    clients[middle].set("{a}", "value")
+    setslot(last, SLOT, "IMPORTING", middle)
+    assert middle.cli("MIGRATE", "127.0.0.1", last.port, "{a}", 0, 5000) == "OK\n"
+    move_to_middle(SLOT + 1)
+    setslot(last, SLOT, "NODE", last)
+    for slot in range(SLOT + 2, SLOT + 100):
+        move_to_middle(slot)
+    poll(lambda: f":{last.port}" in middle.cli("GET", "{a}"), 20, "the source has yielded the slot")
+    assert last.cli("GET", "{a}") == "value\n"
+
+
 def two_shards(space, conf=""):
     """The first node has the slot of {a}. Neither times out during the test."""
     cluster = Cluster(space, kinds=(HOLDFAST,) * 2, conf=conf, timeout=600000)

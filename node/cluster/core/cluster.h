@@ -139,6 +139,8 @@ class Cluster {
   // Applies the open slots that this replica's primary has sent. It returns no Actions, so that the role cannot change
   // in the middle of the primary's stream; next_deadline() is due instead.
   void copy_open_slots(const SlotStates& states, Instant now);
+  // MIGRATE has moved the last key of this slot away. Without SETSLOT MIGRATING, that is the only sign of the slot's move.
+  void migrated_last_key(unsigned slot);
 
   // PUBLISH and SPUBLISH of a client of this node.
   Actions publish(const Publication& publication, bool to_shard, const Surroundings& around);

@@ -92,6 +92,12 @@ void note_import(Step& step, unsigned slot, const Member* source) {
   if (source != nullptr) s.peers.at(source->id).ping_now = true;  // behind the announcement
 }
 
+void release_import(Shared& s, unsigned slot) {
+  if (!s.imports) return;
+  s.imports->slots.remove(slot);
+  s.imports->offered.add(slot);
+}
+
 void recall_imports(Shared& s, const SlotSet& slots, Instant last) {
   s.imports = Imports{.slots = slots, .last = last, .place = Place::unsure};
   note_replicas(s);

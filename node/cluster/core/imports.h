@@ -19,6 +19,9 @@ enum class Heard : uint8_t { in_answer, otherwise };
 // An operator has ended the import of a slot, from `source` if it had an owner.
 void note_import(Step& step, unsigned slot, const Member* source);
 
+// Stops defending a slot whose keys may have moved on to another node, which then has the better claim.
+void release_import(Shared& s, unsigned slot);
+
 // After a start: what had been imported before, and when the last of it.
 void recall_imports(Shared& s, const SlotSet& slots, Instant last);
 

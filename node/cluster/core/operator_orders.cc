@@ -103,10 +103,7 @@ struct Obey {
     if (s.predecessor) s.predecessor->imports.remove(order.slot);
     // The move that is called off here may have been ended at its target.
     const bool ends_move = order.to == SetSlot::To::stable || order.to == SetSlot::To::node;
-    if (s.imports && ends_move && s.table.migrating_to(order.slot) != nullptr) {
-      s.imports->slots.remove(order.slot);
-      s.imports->offered.add(order.slot);
-    }
+    if (ends_move && s.table.migrating_to(order.slot) != nullptr) release_import(s, order.slot);
     switch (order.to) {
       case SetSlot::To::migrating:
         return migrate(order);

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "common/base/text.h"
+#include "node/cluster/slots/slot.h"
 #include "node/commands/support/arguments.h"
 #include "node/engine/blocking.h"
 #include "node/engine/cluster_control.h"
@@ -113,6 +114,15 @@ Millis step_timeout(const Call& call, int64_t timeout_ms) {
                   std::max(kDefault, std::chrono::duration_cast<Millis>(control->cluster().node_timeout() / 2)));
 }
 
+void erase_migrated(Call& call, std::string_view key) {
+  call.keys.erase(call.db(), key);
+  call.notify(kNotifyGeneric, "del", key);
+  ClusterControl* control = call.node.cluster();
+  if (control == nullptr) return;
+  const unsigned slot = cluster::slot_of(key);
+  if (call.keys.keys_in_slot(slot) == 0) control->migrated_last_key(slot);
+}
+
 void migrate(Call& call) {
   MigrateOptions options;
   if (!parse_migrate(call, options)) return;
@@ -136,8 +146,7 @@ void migrate(Call& call) {
     if (result.replies[i]) {
       if (refusal.empty()) refusal = *result.replies[i];
     } else if (!options.copy) {
-      call.keys.erase(call.db(), keys[i]);
-      call.notify(kNotifyGeneric, "del", keys[i]);
+      erase_migrated(call, keys[i]);
       deleted.emplace_back(keys[i]);
     }
   }

@@ -128,6 +128,21 @@ TEST_F(ATarget, NorOnceThatMoveIsCalledOff) {
   EXPECT_FALSE(has_the_slot());
 }
 
+TEST_F(ATarget, YieldsASlotWhoseKeysHaveMigratedOn) {
+  core_->migrated_last_key(150);
+  (void)hear(claim(kPeer, 7001, 7));
+  EXPECT_FALSE(has_the_slot());
+  EXPECT_EQ(epoch(), 6U);
+}
+
+TEST_F(ATarget, KeepsTheSlotIfTheKeysOfAnotherHaveMigrated) {
+  core_->migrated_last_key(99);
+  (void)hear(claim(kPeer, 7001, 7, 99, 199));
+  answer(7, true);
+  EXPECT_TRUE(has_the_slot());
+  EXPECT_NE(core_->table().owner(99), &core_->table().myself());
+}
+
 TEST_F(ATarget, KeepsTheSlotIfAnotherGoesWhoseMoveWasCalledOff) {
   order({.slot = 99, .to = SetSlot::To::migrating, .node = node(kPeer)});
   order({.slot = 99, .to = SetSlot::To::stable});
