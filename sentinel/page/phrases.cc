@@ -136,6 +136,7 @@ constexpr Phrase kTriggers[] = {
     {"forced", "manual"},
     {"coordinated", "planned"},
     {"strict", "strict mode started, or an interrupted election was completed"},
+    {"initial", "the group had no primary yet"},
     {"unknown", "led by another sentinel"},
 };
 

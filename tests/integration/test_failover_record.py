@@ -8,6 +8,7 @@ import pytest
 
 from differential import Bare
 from harness import Group, poll, time_limit
+from joined_group import NAME, JoinedGroup
 from test_prometheus import fetch
 
 pytestmark = pytest.mark.ours
@@ -112,3 +113,15 @@ def test_a_failover_is_recorded_with_its_reasons(space):
     again = space.sentinel(leader.name, port=leader.port)
     assert history(again) == kept
     assert again.cli("SENTINEL", "FAILOVER-HISTORY", "none").strip() == "ERR No such master with that name"
+
+
+@pytest.mark.parametrize("strict", [False, True], ids=["plain", "strict"])
+def test_the_start_of_a_joined_group_is_not_recorded_as_a_crash(space, strict):
+    group = JoinedGroup(space, strict=strict, down_after_ms=10000)
+    group.start()
+
+    def triggers():
+        return {record["trigger"] for member in group.members for record in history(member.sentinel, NAME)}
+
+    poll(lambda: "initial" in triggers(), 20, "the first election is recorded")
+    assert "crash" not in triggers()

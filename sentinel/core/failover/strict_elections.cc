@@ -248,7 +248,7 @@ bool consider_strict_election(Step& step, MonitoredPrimary& p) {
   }
   stand_for_election(step, p,
                      {.finishing = reason != Reason::down && reason != Reason::begins,
-                      .beginning = reason == Reason::begins,
+                      .procedural = reason != Reason::down && reason != Reason::not_serving,
                       .succession = Succession{}});
   return true;
 }

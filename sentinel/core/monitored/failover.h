@@ -61,7 +61,7 @@ struct Failover {
   bool adopting = false;      // a hand-over was completed that nobody leads: its outcome becomes the configuration
   bool settling = false;      // the primary answers, but decide() needs a new epoch (rules/primary_choice.h)
   bool finishing = false;     // strict mode: somebody has promised to obey an epoch, and it has no primary
-  bool beginning = false;     // strict mode starts with this election
+  bool procedural = false;    // strict mode needs this election although the primary has not failed
   std::optional<Succession> succession{};  // strict mode
   Handover handover;
   Instant started;

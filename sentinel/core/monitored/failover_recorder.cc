@@ -53,7 +53,7 @@ FailoverState state_of(Event event) {
 }
 
 std::optional<Nanos> silent_for(const MonitoredPrimary& primary, Instant now) {
-  if (!primary.node->s_down) return std::nullopt;
+  if (!primary.node->s_down || !primary.has_primary()) return std::nullopt;
   return now - primary.node->command.last_ok;
 }
 
@@ -66,7 +66,8 @@ void blame_sickness(FailoverRecord& record, const MonitoredPrimary& primary, Ins
 
 std::string trigger_of(const MonitoredPrimary& primary) {
   const Failover& failover = *primary.failover;
-  if (failover.beginning || failover.finishing) return "strict";
+  if (!primary.has_primary()) return "initial";
+  if (failover.procedural) return "strict";
   if (failover.forced) return "forced";
   if (failover.settling) return "settled";
   return primary.tenure.yielded ? "emptied" : "crash";

@@ -163,6 +163,8 @@ TEST(StrictFailover, APrimaryThatRestartsWithoutItsDataIsReplacedAtOnce) {
   EXPECT_FALSE(harness.noticed("+sdown"));
   harness.run_for(2s);
   EXPECT_EQ(harness.server(kPrimary).follows, harness.current());
+  ASSERT_FALSE(harness.records.empty());
+  EXPECT_EQ(harness.records.back().trigger, "crash");
 }
 
 // --- Epochs that nobody finishes
