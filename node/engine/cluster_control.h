@@ -25,8 +25,8 @@ class ClusterControl {
   // Gives the order to the core and carries out what follows from it, saving included. Returns the status to reply, or the
   // error with its code word.
   virtual Result<std::string> order(const cluster::Order& order) = 0;
-  // Tells the core that MIGRATE has emptied this slot.
-  virtual void migrated_last_key(unsigned slot) = 0;
+  // Tells the core that MIGRATE has delivered a key of this slot.
+  virtual void key_migrated(unsigned slot) = 0;
   // Applies what this replica's primary has said about its open slots.
   virtual void copy_open_slots(const cluster::SlotStates& states) = 0;
   // The same from the text in the stream, or from that in a full sync, which is `complete`.

@@ -38,7 +38,8 @@ def test_keys_of_a_lost_slot_leave_the_node_its_replica_and_its_log(space):
     assert loser.cli("CLUSTER", "COUNTKEYSINSLOT", SLOT).strip() == "0"
 
 
-def test_a_slot_that_moves_on_without_setslot_migrating_keeps_its_keys(space):
+@pytest.mark.parametrize("options", [(), ("COPY",)], ids=["moved", "copied"])
+def test_a_slot_that_moves_on_without_setslot_migrating_keeps_its_keys(space, options):
     """Its source has just imported it, and goes on importing other slots."""
     nodes = Cluster(space, kinds=(HOLDFAST,) * 3).create(0).nodes
     last, middle, first = nodes
@@ -57,7 +58,7 @@ def test_a_slot_that_moves_on_without_setslot_migrating_keeps_its_keys(space):
     poll(lambda: f":{middle.port}" in last.cli("GET", "{a}"), 20, "the third node has heard of the move")
     clients[middle].set("{a}", "value")
     setslot(last, SLOT, "IMPORTING", middle)
-    assert middle.cli("MIGRATE", "127.0.0.1", last.port, "{a}", 0, 5000) == "OK\n"
+    assert middle.cli("MIGRATE", "127.0.0.1", last.port, "{a}", 0, 5000, *options) == "OK\n"
     move_to_middle(SLOT + 1)
     setslot(last, SLOT, "NODE", last)
     for slot in range(SLOT + 2, SLOT + 100):

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/cluster/core/imports.h"
 #include "node/cluster/core/machine.h"
 #include "node/cluster/core/manual_failover.h"
 #include "node/cluster/core/members.h"
@@ -83,9 +82,7 @@ Actions Cluster::take_back(const Surroundings& around) {
 
 void Cluster::copy_open_slots(const SlotStates& states, Instant now) { machine_->copy_open_slots(states, now); }
 
-void Cluster::migrated_last_key(unsigned slot) {
-  if (table().migrating_to(slot) == nullptr) release_import(machine_->shared(), slot);
-}
+void Cluster::key_migrated(unsigned slot, Instant now) { machine_->key_migrated(slot, now); }
 
 Actions Cluster::publish(const Publication& publication, bool to_shard, const Surroundings& around) {
   return machine_->event(around, [&](Step& step) { machine_->publish(step, publication, to_shard); });

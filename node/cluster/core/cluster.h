@@ -139,8 +139,9 @@ class Cluster {
   // Applies the open slots that this replica's primary has sent. It returns no Actions, so that the role cannot change
   // in the middle of the primary's stream; next_deadline() is due instead.
   void copy_open_slots(const SlotStates& states, Instant now);
-  // MIGRATE has moved the last key of this slot away. Without SETSLOT MIGRATING, that is the only sign of the slot's move.
-  void migrated_last_key(unsigned slot);
+  // Reports that MIGRATE has delivered a key of this slot. Without SETSLOT MIGRATING, that is the only sign that the slot
+  // is moving. It returns no Actions either, because a command is running.
+  void key_migrated(unsigned slot, Instant now);
 
   // PUBLISH and SPUBLISH of a client of this node.
   Actions publish(const Publication& publication, bool to_shard, const Surroundings& around);

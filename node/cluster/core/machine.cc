@@ -134,6 +134,16 @@ void Machine::copy_open_slots(const SlotStates& states, Instant now) {
   next_deadline_ = std::min(next_deadline_, now);
 }
 
+void Machine::key_migrated(unsigned slot, Instant now) {
+  Shared& s = shared_;
+  if (!s.imports || s.table.migrating_to(slot) != nullptr) return;
+  if (s.imports->slots.has(slot)) {  // nodes.conf lists it, so a restart would resume its defense
+    finds_at_ = now;
+    next_deadline_ = std::min(next_deadline_, now);
+  }
+  release_import(s, slot);
+}
+
 // Keys in other nodes' slots were on their way here, and may be nowhere else.
 void Machine::import_foreign(Step& step, const SlotSet& keys_in) {
   Shared& s = shared_;

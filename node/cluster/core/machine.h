@@ -33,6 +33,7 @@ class Machine {
   void start(Step& step, const SlotSet& keys_in, const Restart& restart);
   void promoted(Step& step, const SlotSet& keys_in);
   void copy_open_slots(const SlotStates& states, Instant now);
+  void key_migrated(unsigned slot, Instant now);
   void accepted(Step& step, LinkId link, std::string_view peer_ip, std::string_view local_ip);
   void link_up(Step& step, LinkId link, std::string_view local_ip);
   void link_down(Step& step, LinkId link, LinkEnd how);

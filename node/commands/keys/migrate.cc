@@ -114,15 +114,6 @@ Millis step_timeout(const Call& call, int64_t timeout_ms) {
                   std::max(kDefault, std::chrono::duration_cast<Millis>(control->cluster().node_timeout() / 2)));
 }
 
-void erase_migrated(Call& call, std::string_view key) {
-  call.keys.erase(call.db(), key);
-  call.notify(kNotifyGeneric, "del", key);
-  ClusterControl* control = call.node.cluster();
-  if (control == nullptr) return;
-  const unsigned slot = cluster::slot_of(key);
-  if (call.keys.keys_in_slot(slot) == 0) control->migrated_last_key(slot);
-}
-
 void migrate(Call& call) {
   MigrateOptions options;
   if (!parse_migrate(call, options)) return;
@@ -145,8 +136,12 @@ void migrate(Call& call) {
   for (size_t i = 0; i < result.replies.size() && i < keys.size(); ++i) {
     if (result.replies[i]) {
       if (refusal.empty()) refusal = *result.replies[i];
-    } else if (!options.copy) {
-      erase_migrated(call, keys[i]);
+      continue;
+    }
+    if (ClusterControl* control = call.node.cluster()) control->key_migrated(cluster::slot_of(keys[i]));
+    if (!options.copy) {
+      call.keys.erase(call.db(), keys[i]);
+      call.notify(kNotifyGeneric, "del", keys[i]);
       deleted.emplace_back(keys[i]);
     }
   }

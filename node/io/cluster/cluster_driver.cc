@@ -190,6 +190,11 @@ Result<std::string> ClusterDriver::order(const cluster::Order& order) {
   return fail("ERR error saving the cluster node config: {}", why);
 }
 
+void ClusterDriver::key_migrated(unsigned slot) {
+  core_->key_migrated(slot, env_.clock.now());
+  arm_timer();
+}
+
 void ClusterDriver::copy_open_slots(const cluster::SlotStates& states) {
   if (role_->changing()) return;  // they are those of the previous primary
   core_->copy_open_slots(states, env_.clock.now());

@@ -69,7 +69,7 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler, 
   const cluster::Cluster& cluster() const override { return *core_; }
   bool joined() const override { return role_ && role_->started(); }
   Result<std::string> order(const cluster::Order& order) override;
-  void migrated_last_key(unsigned slot) override { core_->migrated_last_key(slot); }
+  void key_migrated(unsigned slot) override;
   void copy_open_slots(const cluster::SlotStates& states) override;
   void publish(std::string_view channel, std::string_view message, bool to_shard) override;
   std::vector<LinkRow> links() const override;

@@ -129,14 +129,23 @@ TEST_F(ATarget, NorOnceThatMoveIsCalledOff) {
 }
 
 TEST_F(ATarget, YieldsASlotWhoseKeysHaveMigratedOn) {
-  core_->migrated_last_key(150);
+  core_->key_migrated(150, around_.now);
   (void)hear(claim(kPeer, 7001, 7));
   EXPECT_FALSE(has_the_slot());
   EXPECT_EQ(epoch(), 6U);
 }
 
+TEST_F(ATarget, YieldsThatSlotAfterARestartToo) {
+  core_->key_migrated(150, around_.now);
+  EXPECT_LE(core_->next_deadline(), around_.now);
+  note(core_->advance(around_));
+  restart(saved_);
+  (void)hear(claim(kPeer, 7001, 7));
+  EXPECT_FALSE(has_the_slot());
+}
+
 TEST_F(ATarget, KeepsTheSlotIfTheKeysOfAnotherHaveMigrated) {
-  core_->migrated_last_key(99);
+  core_->key_migrated(99, around_.now);
   (void)hear(claim(kPeer, 7001, 7, 99, 199));
   answer(7, true);
   EXPECT_TRUE(has_the_slot());

@@ -37,7 +37,7 @@ class FakeCluster final : public ClusterControl {
     if (outcome.actions.open_slots && stream_offset != nullptr) *stream_offset += 100;
     return outcome.result;
   }
-  void migrated_last_key(unsigned slot) override { core_->migrated_last_key(slot); }
+  void key_migrated(unsigned slot) override { core_->key_migrated(slot, around.now); }
   void copy_open_slots(const cluster::SlotStates& states) override { copied += cluster::slot_states_text(states); }
   void publish(std::string_view channel, std::string_view message, bool to_shard) override {
     published.push_back(fmt::format("{} {}{}", channel, message, to_shard ? " to the shard" : ""));
