@@ -98,8 +98,8 @@ void release_import(Shared& s, unsigned slot) {
   s.imports->offered.add(slot);
 }
 
-void recall_imports(Shared& s, const SlotSet& slots, Instant last) {
-  s.imports = Imports{.slots = slots, .last = last, .place = Place::unsure};
+void recall_imports(Shared& s, const SlotSet& slots, const SlotSet& offered, Instant last) {
+  s.imports = Imports{.slots = slots, .last = last, .offered = offered, .place = Place::unsure};
   note_replicas(s);
   note_heirs(s);
 }

@@ -22,8 +22,8 @@ void note_import(Step& step, unsigned slot, const Member* source);
 // Stops defending a slot whose keys may have moved on to another node, which then has the better claim.
 void release_import(Shared& s, unsigned slot);
 
-// After a start: what had been imported before, and when the last of it.
-void recall_imports(Shared& s, const SlotSet& slots, Instant last);
+// Restores at startup which slots were imported or released, and when the last import ended.
+void recall_imports(Shared& s, const SlotSet& slots, const SlotSet& offered, Instant last);
 
 // Notes who knows of the imports, by an answer whose claims have been taken.
 void hear_answer_to_imports(Step& step, const Member& sender, const Header& header);

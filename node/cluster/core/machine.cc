@@ -95,7 +95,7 @@ Machine::Machine(const SavedNodes& saved, const Options& options, uint64_t seed,
   }
   if (const SlotSet imported = own.imported & s.table.myself().slots; !imported.empty()) {
     const Millis age = std::clamp<Millis>(around.wall - own.imported_at, Millis(0), Imports::kKeptFor);
-    recall_imports(s, imported, around.now - age);
+    recall_imports(s, imported, own.offered, around.now - age);
   }
   s.health.trusted_epoch = s.table.current_epoch();
   if (!s.myself().is_replica()) s.unconfirmed = Unconfirmed{.since = around.now};
@@ -306,6 +306,7 @@ std::string Machine::saved_text(const Surroundings& around) const {
   if (const Instant until = replaceable_until(shared_); until > around.now) own.replaceable_until = on_the_wall(until);
   if (shared_.imports && shared_.imports->place != Imports::Place::maybe_lost) {
     own.imported = shared_.imports->slots & shared_.table.myself().slots;
+    own.offered = shared_.imports->offered & shared_.table.myself().slots;
     own.imported_at = on_the_wall(shared_.imports->last);
   }
   return nodes_file(shared_.table, own, shared_.options.tls_bus);

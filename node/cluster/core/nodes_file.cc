@@ -177,9 +177,10 @@ bool read_variables(const std::vector<std::string_view>& words, SavedNodes& save
       saved.own.replaceable_until = time_of(*value);
     } else if (words[i] == "importedAt" && value) {
       saved.own.imported_at = time_of(*value);
-    } else if (words[i] == "imported") {
+    } else if (words[i] == "imported" || words[i] == "offered") {
+      SlotSet& slots = words[i] == "imported" ? saved.own.imported : saved.own.offered;
       for (const std::string_view range : split(words[i + 1], ',')) {
-        if (!read_range(range, saved.own.imported)) return false;
+        if (!read_range(range, slots)) return false;
       }
     } else if (words[i] == "openSlots") {
       for (const SetSlot& open : parse_slot_states(words[i + 1]).slots) {
@@ -208,6 +209,13 @@ bool agrees_with_itself(const SavedNodes& saved) {
     if (twice) return false;
   }
   return true;
+}
+
+std::string range_list(const SlotSet& slots) {
+  std::string text;
+  slots.for_each_range(
+      [&](unsigned first, unsigned last) { text += fmt::format("{}{}-{}", text.empty() ? "" : ",", first, last); });
+  return text;
 }
 
 }  // namespace
@@ -259,9 +267,8 @@ std::string nodes_file(const Table& table, const OwnVariables& own, bool tls_bus
   if (own.had_keys) text += " hadKeys 1";
   if (own.replaceable_until) text += fmt::format(" replaceableUntil {}", to_unix_ms(*own.replaceable_until));
   if (!own.imported.empty()) {
-    text += fmt::format(" importedAt {} imported ", to_unix_ms(own.imported_at));
-    own.imported.for_each_range([&](unsigned first, unsigned last) { text += fmt::format("{}-{},", first, last); });
-    text.pop_back();
+    text += fmt::format(" importedAt {} imported {}", to_unix_ms(own.imported_at), range_list(own.imported));
+    if (!own.offered.empty()) text += " offered " + range_list(own.offered);
   }
   return text + "\n";
 }

@@ -25,6 +25,7 @@ struct OwnVariables {
   std::optional<WallTime> replaceable_until{};  // of a primary: so long a replica may be elected in its place
   SlotSet imported{};                           // lately (imports.h)
   WallTime imported_at{};                       // the last of them
+  SlotSet offered{};                            // may have moved on since
   bool claims_in_doubt = false;                 // this node's slots are left out, so that a restart doubts them again
 };
 

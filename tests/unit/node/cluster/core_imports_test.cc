@@ -152,6 +152,17 @@ TEST_F(ATarget, KeepsTheSlotIfTheKeysOfAnotherHaveMigrated) {
   EXPECT_NE(core_->table().owner(99), &core_->table().myself());
 }
 
+TEST_F(ATarget, DoesNotMistakeAReleasedSlotForAnOlderOneAfterARestart) {
+  order({.slot = 151, .to = SetSlot::To::importing, .node = node(kPeer)});
+  order({.slot = 151, .to = SetSlot::To::node, .node = node(kMe)});
+  core_->key_migrated(151, around_.now);
+  note(core_->advance(around_));
+  restart(saved_);
+  answer(9, true);
+  EXPECT_TRUE(has_the_slot());
+  EXPECT_NE(core_->table().owner(151), &core_->table().myself());
+}
+
 TEST_F(ATarget, KeepsTheSlotIfAnotherGoesWhoseMoveWasCalledOff) {
   order({.slot = 99, .to = SetSlot::To::migrating, .node = node(kPeer)});
   order({.slot = 99, .to = SetSlot::To::stable});
