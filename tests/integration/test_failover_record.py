@@ -116,12 +116,21 @@ def test_a_failover_is_recorded_with_its_reasons(space):
 
 
 @pytest.mark.parametrize("strict", [False, True], ids=["plain", "strict"])
-def test_the_start_of_a_joined_group_is_not_recorded_as_a_crash(space, strict):
-    group = JoinedGroup(space, strict=strict, down_after_ms=10000)
-    group.start()
+def test_only_the_first_election_of_a_joined_group_is_recorded_as_initial(space, strict):
+    # A strict group needs the record in its sentinels' config files to replace a dead primary.
+    group = JoinedGroup(space, strict=strict, regenerate=not strict, down_after_ms=3000)
+    primary = group.start()
 
     def triggers():
-        return {record["trigger"] for member in group.members for record in history(member.sentinel, NAME)}
+        records = [record for member in group.members for record in history(member.sentinel, NAME)]
+        return {record["trigger"] for record in records if record["role"] == "leader"}
 
     poll(lambda: "initial" in triggers(), 20, "the first election is recorded")
     assert "crash" not in triggers()
+
+    for member in group.members:
+        member.sentinel.kill()
+    primary.node.kill()
+    for member in group.members:
+        member.start(["sentinel"])
+    poll(lambda: "crash" in triggers(), 60, "the restarted sentinels have recorded the crash")

@@ -1,5 +1,7 @@
 #include "sentinel/core/monitored/failover_recorder.h"
 
+#include <algorithm>
+
 #include "sentinel/core/monitored/failover.h"
 #include "sentinel/core/monitored/group_state.h"
 #include "sentinel/core/monitored/strict_copies.h"
@@ -7,6 +9,16 @@
 namespace holdfast::sentinel {
 
 namespace {
+
+// A joined sentinel has no primary after a restart either, but then it or a node remembers an epoch.
+bool is_new_group(const MonitoredPrimary& primary) {
+  const auto has_epoch = [](const auto& entry) {
+    const auto& member = entry.second->info.member;
+    return member && member->identity.epoch > 0;
+  };
+  return !primary.has_primary() && *primary.config_epoch == Epoch{} &&
+         std::ranges::none_of(primary.replicas, has_epoch);
+}
 
 // Returns the result of a failover that ends with this event, or "" if the event does not end one.
 std::string_view result_of(Event event) {
@@ -53,7 +65,7 @@ FailoverState state_of(Event event) {
 }
 
 std::optional<Nanos> silent_for(const MonitoredPrimary& primary, Instant now) {
-  if (!primary.node->s_down || !primary.has_primary()) return std::nullopt;
+  if (!primary.node->s_down || is_new_group(primary)) return std::nullopt;
   return now - primary.node->command.last_ok;
 }
 
@@ -66,7 +78,7 @@ void blame_sickness(FailoverRecord& record, const MonitoredPrimary& primary, Ins
 
 std::string trigger_of(const MonitoredPrimary& primary) {
   const Failover& failover = *primary.failover;
-  if (!primary.has_primary()) return "initial";
+  if (is_new_group(primary)) return "initial";
   if (failover.procedural) return "strict";
   if (failover.forced) return "forced";
   if (failover.settling) return "settled";
