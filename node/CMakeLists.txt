@@ -65,14 +65,15 @@ holdfast_library(node/options DEPENDS common/base common/command common/config c
                  node/replication node/background node/sites)
 # engine/ executes requests against the data set; commands/ has a folder for each family of commands; io/ owns the event
 # loop, sockets, files and threads.
-holdfast_library(node/engine DEPENDS common/base common/time common/log common/resp common/command common/access
-                 common/config common/hello common/session common/server common/handlers node/types
+holdfast_library(node/engine DEPENDS common/base common/memory common/time common/log common/resp common/command
+                 common/access common/config common/hello common/session common/server common/handlers node/types
                  node/scripting/library node/scripting node/cluster/slots node/cluster/core node/cluster/routing
                  node/keyspace node/eviction node/collections node/formats/rdb node/replication node/role
                  node/transactions node/tracking node/options node/json/path node/sites)
 holdfast_library(node/sites/lists DEPENDS common/base node/keyspace node/collections node/proxy node/sites node/engine)
-holdfast_library(node/sites/store DEPENDS common/base common/time node/json node/keyspace node/collections node/proxy
-                 node/types node/options node/tracking node/sites node/engine node/sites/lists)
+holdfast_library(node/sites/store DEPENDS common/base common/memory common/time node/json node/keyspace
+                 node/collections node/proxy node/types node/options node/tracking node/sites node/engine
+                 node/sites/lists)
 holdfast_library(node/sites/writes DEPENDS common/base common/time common/log common/server
                  node/keyspace node/sites node/engine node/sites/lists node/sites/store)
 holdfast_library(node/sites/replay DEPENDS common/base common/log node/keyspace node/proxy node/sites node/engine

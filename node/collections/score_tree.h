@@ -20,8 +20,8 @@
 #include <string_view>
 #include <utility>
 
+#include "common/memory/prefetch.h"
 #include "node/types/block_mover.h"
-#include "node/types/touch.h"
 
 namespace holdfast::node {
 

@@ -1,8 +1,8 @@
 // The members of ScoreTree. Included by score_tree.h only.
 #pragma once
 
+#include "common/memory/prefetch.h"
 #include "node/collections/score_tree.h"
-#include "node/types/touch.h"
 
 namespace holdfast::node {
 

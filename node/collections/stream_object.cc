@@ -6,7 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/memory/allocation.h"
-#include "node/types/touch.h"
+#include "common/memory/prefetch.h"
 
 namespace holdfast::node {
 

@@ -5,10 +5,10 @@
 #include <string_view>
 #include <utility>
 
+#include "common/memory/prefetch.h"
 #include "node/collections/list_object.h"
 #include "node/keyspace/prefetched_lookups.h"
 #include "node/keyspace/site_tables.h"
-#include "node/types/touch.h"
 
 namespace holdfast::node {
 namespace {

@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "common/base/assert.h"
+#include "common/memory/prefetch.h"
 #include "node/keyspace/scan_cursor.h"
 #include "node/types/movable_allocator.h"
-#include "node/types/touch.h"
 
 namespace holdfast::node {
 namespace {

@@ -28,6 +28,7 @@
 #include <vector>
 
 #include "common/base/random.h"
+#include "common/memory/prefetch.h"
 #include "node/keyspace/entry.h"
 #include "node/keyspace/key_context.h"
 #include "node/keyspace/seeded_hash.h"
@@ -35,7 +36,6 @@
 #include "node/keyspace/slot_counts.h"
 #include "node/keyspace/table_cut.h"
 #include "node/types/block_mover.h"
-#include "node/types/touch.h"
 
 namespace holdfast::node {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "common/base/assert.h"
-#include "node/types/touch.h"
+#include "common/memory/prefetch.h"
 
 namespace holdfast::node {
 

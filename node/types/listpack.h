@@ -28,8 +28,8 @@
 #include <string_view>
 #include <utility>
 
+#include "common/memory/prefetch.h"
 #include "node/types/packed.h"
-#include "node/types/touch.h"
 
 namespace holdfast::node {
 

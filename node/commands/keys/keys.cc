@@ -50,7 +50,7 @@ void exists(Call& call) {
 }
 
 // TOUCH counts as an access in spite of CLIENT NO-TOUCH.
-void touch(Call& call) {
+void touch_keys(Call& call) {
   const KeyContext touching{.hashes = call.request.context.hashes, .no_touch = false};
   const KeyScope scope(touching);
   int64_t count = 0;
@@ -273,7 +273,7 @@ constexpr CommandRow kKeyRows[] = {
       .group = "generic",
       .since = "3.2.1",
       .tips = "request_policy:multi_shard response_policy:agg_sum"},
-     touch},
+     touch_keys},
     {{.name = "type",
       .arity = 2,
       .flags = kReadonly | kFast,

@@ -1,9 +1,9 @@
 #include "node/sites/store/metadata_tables.h"
 
+#include "common/memory/prefetch.h"
 #include "node/collections/opened.h"
 #include "node/keyspace/scan_cursor.h"
 #include "node/keyspace/site_tables.h"
-#include "node/types/touch.h"
 
 namespace holdfast::node {
 
