@@ -3,9 +3,11 @@
 #include <sys/eventfd.h>
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "common/log/log.h"
+#include "common/memory/prefetch.h"
 #include "common/server/io_thread.h"
 #include "common/server/threaded_socket.h"
 
@@ -15,6 +17,18 @@ namespace {
 
 // A batch with this much is posted without waiting for the turn's end.
 constexpr size_t kOutputOfABatch = size_t{64} * 1024;
+
+// Another core has just written the batch. The processor itself prefetches the rest of a long input.
+void prefetch_inputs(const EventBatch& batch, std::span<ThreadedSocket* const> sockets) {
+  constexpr size_t kBytesOfARequest = 128;
+  for (const IoEvent& event : batch.events) {
+    if (event.request_count == 0 || sockets[event.slot] == nullptr) continue;
+    const ParsedInput input = batch.input_of(event);
+    prefetch_bytes(sockets[event.slot], sizeof(ThreadedSocket));
+    prefetch_bytes(input.bytes.data(), std::min(input.bytes.size(), kBytesOfARequest));
+    prefetch_line(input.arguments + input.requests.front().first);
+  }
+}
 
 }  // namespace
 
@@ -51,6 +65,7 @@ size_t IoThreads::deliver() {
     lane.thread->events().take(delivered_);
     senders_.resize(delivered_.size(), lane.thread.get());
   }
+  for (size_t i = delivery; i < delivered_.size(); ++i) prefetch_inputs(*delivered_[i], sockets_);
   for (size_t i = delivery; i < delivered_.size(); ++i) {
     for (const IoEvent& event : delivered_[i]->events) {
       if (event.kind == IoEvent::Kind::input) ++delivered_inputs_;
