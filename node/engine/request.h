@@ -22,9 +22,12 @@ using CommandTable = command::CommandTable<Call>;
 enum class Origin : uint8_t { client, primary, log };
 
 // Returns the position of the key whose hash a request carries, or 0 if the command has no key at a fixed position.
+// Where a count precedes the keys, as in EVAL, the command may still refuse that count.
 inline size_t first_key_position(const command::CommandSpec& spec, std::span<const std::string_view> args) {
+  using Find = command::KeyRange::Find;
   const auto first = static_cast<size_t>(spec.keys.first);
-  return spec.keys.find == command::KeyRange::Find::range && first < args.size() ? first : 0;
+  if (spec.keys.find == Find::range) return first < args.size() ? first : 0;
+  return spec.keys.find == Find::counted && first + 1 < args.size() && args[first] != "0" ? first + 1 : 0;
 }
 
 struct Request {
@@ -51,7 +54,7 @@ struct Request {
   // Returns true if the key at first_key_position() is certainly the only one. Much cheaper than key_positions().
   bool has_one_key() const {
     const command::CommandSpec& row = spec();
-    const size_t first = first_key_position(row, args);
+    const size_t first = row.keys.find == command::KeyRange::Find::range ? first_key_position(row, args) : 0;
     if (first == 0 || row.keys2.first != 0 || row.keys2.flags != 0 || row.find_keys != nullptr) return false;
     return row.keys.last == row.keys.first || (row.keys.last == -1 && args.size() == first + 1);
   }

@@ -75,7 +75,7 @@ class Prefetch : public ::testing::Test {
     const std::string key = fmt::format("key{}", number(6)), other = fmt::format("key{}", number(6));
     const std::string element = fmt::format("element{}", number(60));
     const auto score = static_cast<int64_t>(number(8)) - 2;
-    switch (number(36)) {
+    switch (number(40)) {
       case 0:
         return fmt::format("DEL {}", key);
       case 1:
@@ -133,8 +133,17 @@ class Prefetch : public ::testing::Test {
       case 27:
         return fmt::format("ZSCORE {} {}", key, element);
       case 28:
+        return fmt::format("EVAL \"return redis.pcall('APPEND', KEYS[1] or ARGV[1], 'x')\" {} {} {}", score, key,
+                           other);
       case 29:
+        return fmt::format("LMPOP {} {} {} LEFT", number(4), key, other);
       case 30:
+        return fmt::format("ZUNION {} {} {}", number(4), key, other);
+      case 31:
+        return fmt::format("MSETEX {} {} a {} b", number(4), key, other);
+      case 32:
+      case 33:
+      case 34:
         return fmt::format("ZRANK {} {}", key, element);
       default:
         return fmt::format("ZADD {} {} {} {} {}1", key, score, element, score, element);

@@ -21,6 +21,16 @@ TEST_F(RequestTest, RecognisesRequestsWithOneKey) {
   EXPECT_FALSE(request_for({"PING"}).has_one_key());
 }
 
+TEST_F(RequestTest, TheFirstKeyMayFollowACount) {
+  const auto position = [&](const Args& args) { return first_key_position(*node.look_up(args)->spec, args); };
+  EXPECT_EQ(position({"EVAL", "return 1", "2", "a", "b"}), 3U);
+  EXPECT_EQ(position({"FCALL", "name", "1", "a"}), 3U);
+  EXPECT_EQ(position({"LMPOP", "1", "a", "LEFT"}), 2U);
+  EXPECT_EQ(position({"EVAL", "return 1", "0", "argument"}), 0U);
+  EXPECT_EQ(position({"EVAL", "return 1", "1"}), 0U);
+  EXPECT_FALSE(request_for({"EVAL", "return 1", "2", "a", "b"}).has_one_key());
+}
+
 // Cluster routing and the reply gate trust has_one_key() and then ignore all other arguments.
 TEST_F(RequestTest, HasOneKeyAgreesWithTheKeyPositionsOfEveryCommand) {
   size_t checked = 0;
