@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "common/base/text.h"
 #include "common/memory/allocation.h"
@@ -13,21 +14,15 @@
 namespace holdfast::node {
 
 namespace {
-constexpr size_t kWriteBufferBytes = 64 * 1024;
 constexpr size_t kShort = ShortLzf::kMaxBytes;
 }  // namespace
 
-RdbEncoder::RdbEncoder(ByteSink& sink, Options options) : sink_(sink), options_(options) {
-  buffer_.reserve(kWriteBufferBytes + 64);
-}
+RdbEncoder::RdbEncoder(ByteSink& sink, Options options) : sink_(sink), options_(options) {}
 
-void RdbEncoder::put_bytes(std::string_view bytes) {
-  if (buffer_.size() + bytes.size() > kWriteBufferBytes) (void)flush();
-  if (bytes.size() < kWriteBufferBytes) {
-    buffer_.append(bytes);
-  } else {
-    hand_over(bytes);  // large: not worth a copy
-  }
+[[gnu::noinline]] void RdbEncoder::put_after_flush(std::string_view bytes) {
+  (void)flush();
+  if (bytes.size() >= kBufferBytes) return hand_over(bytes);  // It is not worth a copy.
+  buffered_ = bytes.copy(buffer_.get(), bytes.size());
 }
 
 void RdbEncoder::put_string(std::string_view text) {
@@ -114,8 +109,7 @@ void RdbEncoder::put_checksum() {
 }
 
 Result<> RdbEncoder::flush() {
-  hand_over(buffer_);
-  buffer_.clear();
+  hand_over({buffer_.get(), std::exchange(buffered_, 0)});
   return status_;
 }
 

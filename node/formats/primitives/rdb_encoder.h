@@ -30,7 +30,14 @@ class RdbEncoder final : public RdbOutput {
   // Keeps `bytes` at no less than the memory of the buffers for long strings, so that another thread can read it.
   void report_buffers_to(std::atomic<size_t>* bytes) { reported_bytes_ = bytes; }
 
-  void put_bytes(std::string_view bytes) override;
+  // A short key and its value take up to seven calls, most of them for a single byte.
+  void put_bytes(std::string_view bytes) override {
+    if (bytes.size() > kBufferBytes - buffered_) [[unlikely]]
+      return put_after_flush(bytes);
+    char* const to = buffer_.get() + buffered_;
+    buffered_ += bytes.size();
+    bytes.copy(to, bytes.size());
+  }
   void put_string(std::string_view text) override;
   void begin_string(uint64_t size) override;
   // Outside a string, this is the same as put_bytes().
@@ -40,9 +47,12 @@ class RdbEncoder final : public RdbOutput {
 
   Result<> flush();
   const Result<>& status() const { return status_; }
-  uint64_t bytes_put() const { return flushed_ + buffer_.size(); }
+  uint64_t bytes_put() const { return flushed_ + buffered_; }
 
  private:
+  static constexpr size_t kBufferBytes = 64 * 1024;
+
+  void put_after_flush(std::string_view bytes);
   bool worth_compressing(size_t bytes);
   bool put_lzf(std::string_view text);
   std::string_view compress(std::string_view text);
@@ -51,7 +61,8 @@ class RdbEncoder final : public RdbOutput {
 
   ByteSink& sink_;
   const Options options_;
-  std::string buffer_;
+  const std::unique_ptr<char[]> buffer_ = std::make_unique_for_overwrite<char[]>(kBufferBytes);
+  size_t buffered_ = 0;
   std::string pieces_;  // The pieces of a string are joined here, so that it can be compressed.
   uint64_t missing_bytes_ = 0;
   ShortLzf short_lzf_;
