@@ -6,7 +6,6 @@
 
 #include "common/hello/hello.h"
 #include "common/log/log.h"
-#include "common/memory/prefetch.h"
 #include "common/net/socket.h"
 #include "common/server/link.h"
 #include "common/server/server.h"
@@ -56,10 +55,7 @@ void Connection::start() {
 
 // --- Input.
 
-// Serving a request touches most cache lines of this object, which other clients have usually pushed out of the cache.
 void Connection::readable() {
-  prefetch_bytes(this, sizeof *this);
-  prefetch_line(output_.data());
   if (!closing) turn_.read_soon(*this);
 }
 

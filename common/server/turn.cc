@@ -9,6 +9,7 @@
 #include <thread>
 #include <utility>
 
+#include "common/memory/prefetch.h"
 #include "common/net/nested_poll.h"
 #include "common/server/activity.h"
 #include "common/server/connection.h"
@@ -121,6 +122,11 @@ void Turn::pace(Instant now) {
 
 void Turn::read_soon(Connection& connection) {
   if (std::exchange(connection.listed.to_read, true)) return;
+  // A request touches most cache lines of its connection, and a busy server's other clients have evicted them.
+  if (!to_read_.empty()) {
+    prefetch_bytes(&connection, sizeof connection);
+    prefetch_line(connection.reply().buffer().data());
+  }
   to_read_.push_back(&connection);
   request_end();
 }
