@@ -1,5 +1,6 @@
 #include "common/net/watched_descriptor.h"
 
+#include <atomic>
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "common/base/assert.h"
@@ -14,13 +15,25 @@ class Watched final : public boost::asio::execution_context::service {
   static inline boost::asio::execution_context::id id;
 
   explicit Watched(boost::asio::execution_context& context) : service(context) {}
+  ~Watched() override { ++destroyed_; }
+
+  // Every event needs this, and use_service() locks a mutex and searches a list, so each thread keeps its last result.
   static auto& in(boost::asio::execution_context& context) {
-    return boost::asio::use_service<Watched>(context).descriptors_;
+    thread_local struct {
+      const boost::asio::execution_context* context;
+      uint64_t destroyed;
+      Watched* service;
+    } last{};
+    if (last.context != &context || last.destroyed != destroyed_) {
+      last = {&context, destroyed_, &boost::asio::use_service<Watched>(context)};
+    }
+    return last.service->descriptors_;
   }
 
  private:
   void shutdown() override {}
 
+  static inline std::atomic<uint64_t> destroyed_ = 0;  // Another loop may take the address of a destroyed one.
   boost::unordered_flat_map<uintmax_t, WatchedDescriptor*> descriptors_;
 };
 

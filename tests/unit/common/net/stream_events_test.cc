@@ -55,6 +55,21 @@ TEST_P(StreamEventsTest, ReportsEachArrivalOnceEvenIfNothingIsRead) {
   EXPECT_EQ(first_.reads, 4);
 }
 
+TEST_P(StreamEventsTest, LoopsOfOneThreadGetTheirOwnEventsEvenAtAReusedAddress) {
+  first_.stream->start(GetParam());
+  std::optional<boost::asio::io_context> other_io;
+  for (int round = 1; round <= 3; ++round) {
+    Caller other(other_io.emplace(kOneThread));
+    other.stream->start(GetParam());
+    first_.call();
+    other.call();
+    io_.poll();
+    other_io->poll();
+    EXPECT_EQ(first_.reads, round);
+    EXPECT_EQ(other.reads, 1);
+  }
+}
+
 TEST_P(StreamEventsTest, ReportsInputThatArrivedBeforeTheStart) {
   first_.call();
   io_.poll();
