@@ -333,9 +333,10 @@ std::optional<std::string> Admission::refusal_to_start(Request request, const sc
   return refusal(request);
 }
 
-std::optional<std::string> Admission::script_refusal(ScriptRights& rights, server::Session& caller,
-                                                     CommandTable::Entry* command,
-                                                     std::span<const std::string_view> args) {
+// Flattened so that the commands of a script do not pay for the checks that concern only clients.
+[[gnu::flatten]] std::optional<std::string> Admission::script_refusal(ScriptRights& rights, server::Session& caller,
+                                                                      CommandTable::Entry* command,
+                                                                      std::span<const std::string_view> args) {
   std::optional<std::string> refused;
   command::CommandInfo* rejected = command;
   if (command != nullptr && !hides(command)) {

@@ -1,6 +1,5 @@
 #include "node/scripting/library/values.h"
 
-#include <charconv>
 #include <cmath>
 #include <cstdint>
 #include <string>
@@ -62,12 +61,7 @@ class ReplyReader {
     rest_.remove_prefix(end + 2);
     return text;
   }
-  int64_t integer() {
-    const std::string_view digits = line();
-    int64_t value = 0;
-    std::from_chars(digits.data(), digits.data() + digits.size(), value);
-    return value;
-  }
+  int64_t integer() { return parse_int64(line()).value_or(0); }
   std::string_view bytes(int64_t size) {
     const std::string_view text = rest_.substr(0, static_cast<size_t>(size));
     rest_.remove_prefix(static_cast<size_t>(size) + 2);

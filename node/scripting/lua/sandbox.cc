@@ -450,11 +450,10 @@ Sandbox::Sandbox(State& state, uint64_t seed) : state_(state), random_(seed) {
 void Sandbox::set_global(std::string_view name) {
   Stack stack = state_.stack();
   state_.push_kept(globals_);
-  lua_insert(stack.raw(), -2);
   stack.push(name);
-  lua_insert(stack.raw(), -2);
+  stack.push_copy(-3);
   stack.set_pair(-3);
-  stack.pop();
+  stack.pop(2);
 }
 
 void Sandbox::set_library(std::string_view name) {
