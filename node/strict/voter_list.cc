@@ -1,6 +1,7 @@
 #include "node/strict/voter_list.h"
 
 #include <algorithm>
+#include <boost/container/small_vector.hpp>
 #include <functional>
 #include <utility>
 
@@ -132,7 +133,7 @@ void VoterList::count_keepers() {
 int64_t VoterList::acknowledged_by(const std::vector<RunId>& voters) const {
   const size_t needed = acks_needed(voters.size());
   if (needed == 0) return INT64_MAX;
-  std::vector<int64_t> acked;
+  boost::container::small_vector<int64_t, 4> acked;  // Each write comes here several times.
   for (const RunId& voter : voters) {
     const auto copy = copies_.find(voter);
     if (voter != self_ && copy != copies_.end()) acked.push_back(copy->second.acked);
@@ -240,7 +241,7 @@ void VoterList::propose(const std::vector<RunId>& lost, Instant now) {
   }
   if (const auto copy = settled_copy(now); copy && publish(with(record_.voters, *copy), record_.keepers)) return;
   // So many voters are gone that no list with one change would do.
-  if (auto there = settled_copies(now); stalled_ && there != record_.voters) {
+  if (auto there = stalled_ ? settled_copies(now) : std::vector<RunId>(); stalled_ && there != record_.voters) {
     const bool all_lost = lost.size() + 1 == record_.voters.size();
     if (there.size() == 1 && all_lost) must_keep_ = own_synced_.has_value();
     if ((there.size() > 1 || all_lost) && publish(std::move(there), record_.keepers)) return;
