@@ -121,12 +121,15 @@ def test_only_the_first_election_of_a_joined_group_is_recorded_as_initial(space,
     group = JoinedGroup(space, strict=strict, regenerate=not strict, down_after_ms=3000)
     primary = group.start()
 
+    def records():
+        return [record for member in group.members for record in history(member.sentinel, NAME)]
+
     def triggers():
-        records = [record for member in group.members for record in history(member.sentinel, NAME)]
-        return {record["trigger"] for record in records if record["role"] == "leader"}
+        return {record["trigger"] for record in records() if record["role"] == "leader"}
 
     poll(lambda: "initial" in triggers(), 20, "the first election is recorded")
     assert "crash" not in triggers()
+    assert {record["unavailable-ms"] for record in records()} == {""}, "a group without a former primary has had no outage"
 
     for member in group.members:
         member.sentinel.kill()

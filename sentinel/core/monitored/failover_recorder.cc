@@ -64,8 +64,9 @@ FailoverState state_of(Event event) {
   }
 }
 
+// A sentinel that has known no primary since its start cannot tell whether, or for how long, writes were unavailable.
 std::optional<Nanos> silent_for(const MonitoredPrimary& primary, Instant now) {
-  if (!primary.node->s_down || is_new_group(primary)) return std::nullopt;
+  if (!primary.node->s_down || !primary.has_primary()) return std::nullopt;
   return now - primary.node->command.last_ok;
 }
 
