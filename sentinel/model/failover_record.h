@@ -21,8 +21,10 @@ struct CandidateVerdict {
   std::string verdict;
 };
 
-// Of a failover that this sentinel led; see FailoverRecord.
-inline constexpr std::string_view kFailoverTriggers[] = {"crash", "emptied", "forced", "coordinated", "sick"};
+// The counters for these triggers and results start at zero, so that an alert notices their first failover. `initial` and
+// `strict` are left out, because every new group would otherwise raise that alert.
+inline constexpr std::string_view kFailoverTriggers[] = {"crash",  "emptied",     "settled",
+                                                         "forced", "coordinated", "sick"};
 inline constexpr std::string_view kFailoverResults[] = {
     "success", "timeout", "not_elected", "no_good_replica", "replica_timeout", "not_coordinated", "superseded"};
 

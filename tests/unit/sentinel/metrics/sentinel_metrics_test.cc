@@ -89,6 +89,7 @@ TEST(SentinelMetrics, FailoversCountFromZero) {
                             trigger, result, seen ? 4 : 0)));
     }
   }
+  EXPECT_THAT(text, HasSubstr("trigger=\"settled\",result=\"success\"} 0\n"));
   EXPECT_THAT(text,
               HasSubstr("holdfast_failovers_total{master_name=\"gone\",trigger=\"crash\",result=\"success\"} 1\n"));
 }
