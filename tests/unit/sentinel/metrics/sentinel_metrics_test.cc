@@ -1,5 +1,6 @@
 #include "sentinel/metrics/sentinel_metrics.h"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
