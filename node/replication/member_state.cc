@@ -4,10 +4,10 @@
 
 #include <algorithm>
 #include <array>
-#include <iterator>
 #include <span>
 #include <utility>
 
+#include "common/base/append_format.h"
 #include "common/base/text.h"
 #include "common/fs/file_system.h"
 #include "common/quorum/identity.h"
@@ -129,34 +129,33 @@ bool MemberFile::parse(std::string_view text) {
 std::string MemberFile::text() const {
   std::string text =
       "# holdfast-node keeps its membership of a group here. Do not back this file up or copy it to another node.\n";
-  const auto out = std::back_inserter(text);
   const auto add_id = [&](std::string_view key, const std::optional<RunId>& id) {
-    if (id) fmt::format_to(out, "{} {}\n", key, id->view());
+    if (id) append_format(text, "{} {}\n", key, id->view());
   };
   const auto add_digests = [&](std::string_view key, const MemberEntries& entries) {
-    if (!entries.empty()) fmt::format_to(out, "{} {}\n", key, entries_text(entries));
+    if (!entries.empty()) append_format(text, "{} {}\n", key, entries_text(entries));
   };
   const auto add_address = [&](std::string_view key, const Endpoint& address, std::string_view more = "") {
-    if (!address.host.empty()) fmt::format_to(out, "{} {} {}{}\n", key, escape_word(address.host), address.port, more);
+    if (!address.host.empty()) append_format(text, "{} {} {}{}\n", key, escape_word(address.host), address.port, more);
   };
   add_id("group", state_.group);
-  if (!state_.name.empty()) fmt::format_to(out, "name {}\n", escape_word(state_.name));
-  fmt::format_to(out, "epoch {}\nrole {}\nprocess {}\nhistory {}\n", state_.epoch,
-                 state_.primary ? "primary" : "replica", kProcessEnds.at(static_cast<size_t>(state_.end)),
-                 text_of(state_.history));
-  if (!state_.listed_with.empty()) fmt::format_to(out, "listed-with {}\n", escape_word(state_.listed_with));
+  if (!state_.name.empty()) append_format(text, "name {}\n", escape_word(state_.name));
+  append_format(text, "epoch {}\nrole {}\nprocess {}\nhistory {}\n", state_.epoch,
+                state_.primary ? "primary" : "replica", kProcessEnds.at(static_cast<size_t>(state_.end)),
+                text_of(state_.history));
+  if (!state_.listed_with.empty()) append_format(text, "listed-with {}\n", escape_word(state_.listed_with));
   add_digests("inherited-entries", state_.inherited_entries);
   add_digests("source-entries", state_.source_entries);
   add_id("node", state_.node);
   add_id("handed-over", state_.handed_over);
   add_id("claimed", state_.claimed);
-  if (state_.stale_up_to >= 0) fmt::format_to(out, "stale-up-to {}\n", state_.stale_up_to);
+  if (state_.stale_up_to >= 0) append_format(text, "stale-up-to {}\n", state_.stale_up_to);
   if (state_.others_persist) text += "others-persist yes\n";
   for (const Endpoint& member : state_.members) add_address("member", member);
   for (const Endpoint& primary : state_.followed) add_address("followed", primary);
   for (const auto& [address, foreign] : state_.replicas) add_address("replica", address, foreign ? " foreign" : "");
   for (const auto& [name, lines] : sections_) {
-    for (const std::string_view line : state_lines(lines)) fmt::format_to(out, "{}: {}\n", name, line);
+    for (const std::string_view line : state_lines(lines)) append_format(text, "{}: {}\n", name, line);
   }
   return fmt::format("{}{}\n", text, kLastStateLine);
 }

@@ -1,8 +1,7 @@
 #include "node/cluster/core/reports.h"
 
 #include <fmt/format.h>
-
-#include <iterator>
+#include "common/base/append_format.h"
 
 namespace holdfast::cluster {
 
@@ -24,17 +23,16 @@ std::string flag_names(const Member& member) {
 }
 
 void write_slots(const Table& table, const Member& member, std::string& text) {
-  auto out = std::back_inserter(text);
   member.slots.for_each_range([&](unsigned first, unsigned last) {
     if (first == last) {
-      fmt::format_to(out, " {}", first);
+      append_format(text, " {}", first);
     } else {
-      fmt::format_to(out, " {}-{}", first, last);
+      append_format(text, " {}-{}", first, last);
     }
   });
   if (member.id != table.myself().id) return;
-  for (const auto& [slot, to] : table.migrating()) fmt::format_to(out, " [{}->-{}]", slot, to.view());
-  for (const auto& [slot, from] : table.importing()) fmt::format_to(out, " [{}-<-{}]", slot, from.view());
+  for (const auto& [slot, to] : table.migrating()) append_format(text, " [{}->-{}]", slot, to.view());
+  for (const auto& [slot, from] : table.importing()) append_format(text, " [{}-<-{}]", slot, from.view());
 }
 
 std::string shown_line(const Table& table, const Member& member, const Viewer& viewer) {
@@ -51,10 +49,9 @@ void write_counts(std::string& text, const std::array<uint64_t, kMessageTypes>& 
   for (size_t type = 0; type < kMessageTypes; ++type) {
     sum += counts[type];
     if (counts[type] == 0) continue;
-    fmt::format_to(std::back_inserter(text), "cluster_stats_messages_{}_{}:{}\r\n", kTypeNames[type], direction,
-                   counts[type]);
+    append_format(text, "cluster_stats_messages_{}_{}:{}\r\n", kTypeNames[type], direction, counts[type]);
   }
-  fmt::format_to(std::back_inserter(text), "cluster_stats_messages_{}:{}\r\n", direction, sum);
+  append_format(text, "cluster_stats_messages_{}:{}\r\n", direction, sum);
 }
 
 }  // namespace
@@ -107,7 +104,7 @@ std::string info_text(const Cluster& cluster, uint64_t links_over_limit) {
       size, table.current_epoch(), primary != nullptr ? primary->config_epoch : me.config_epoch);
   write_counts(text, cluster.counts().sent, "sent");
   write_counts(text, cluster.counts().received, "received");
-  fmt::format_to(std::back_inserter(text), "total_cluster_links_buffer_limit_exceeded:{}\r\n", links_over_limit);
+  append_format(text, "total_cluster_links_buffer_limit_exceeded:{}\r\n", links_over_limit);
   return text;
 }
 

@@ -1,4 +1,5 @@
 // Subcommands of DEBUG that make or inspect data: POPULATE, OBJECT, DIGEST, HTSTATS, LISTPACK, STRUCTSIZE.
+#include "common/base/append_format.h"
 #include "common/base/text.h"
 #include "node/collections/hash_object.h"
 #include "node/collections/list_object.h"
@@ -54,22 +55,21 @@ namespace {
 
 // The table has no chains: a bucket holds seven entries and puts the rest into its neighbours.
 void append_table(std::string& text, const DictStatistics& table) {
-  auto out = std::back_inserter(text);
-  fmt::format_to(out, "Hash table 0 stats (main hash table):\n");
+  append_format(text, "Hash table 0 stats (main hash table):\n");
   if (table.entries == 0) {
-    fmt::format_to(out, "No stats available for empty dictionaries\n");
+    append_format(text, "No stats available for empty dictionaries\n");
     return;
   }
   const size_t slots = table.buckets == 0 ? table.entries : table.buckets * Bucket::kSlots;
-  fmt::format_to(out, " table size: {}\n number of elements: {}\n", slots, table.entries);
+  append_format(text, " table size: {}\n number of elements: {}\n", slots, table.entries);
   if (table.buckets == 0) return;
-  fmt::format_to(out, " segments: {}\n buckets: {}\n elements outside their bucket: {}\n", table.segments,
-                 table.buckets, table.displaced);
-  fmt::format_to(out, " Bucket fill distribution:\n");
+  append_format(text, " segments: {}\n buckets: {}\n elements outside their bucket: {}\n", table.segments,
+                table.buckets, table.displaced);
+  append_format(text, " Bucket fill distribution:\n");
   for (size_t fill = 0; fill < table.fill.size(); ++fill) {
     if (table.fill[fill] == 0) continue;
-    fmt::format_to(out, "   {}: {} ({:.2f}%)\n", fill, table.fill[fill],
-                   100.0 * static_cast<double>(table.fill[fill]) / static_cast<double>(table.buckets));
+    append_format(text, "   {}: {} ({:.2f}%)\n", fill, table.fill[fill],
+                  100.0 * static_cast<double>(table.fill[fill]) / static_cast<double>(table.buckets));
   }
 }
 
@@ -87,8 +87,7 @@ void debug_htstats(Call& call) {
   if (table.expiring == 0) {
     text += "Hash table 0 stats (main hash table):\nNo stats available for empty dictionaries\n";
   } else {
-    fmt::format_to(std::back_inserter(text), "Hash table 0 stats (main hash table):\n number of elements: {}\n",
-                   table.expiring);
+    append_format(text, "Hash table 0 stats (main hash table):\n number of elements: {}\n", table.expiring);
   }
   call.reply.verbatim(text);
 }

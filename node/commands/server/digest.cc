@@ -1,5 +1,6 @@
 #include "node/commands/server/digest.h"
 
+#include "common/base/append_format.h"
 #include "node/formats/values/value_codec.h"
 #include "node/scripting/library/digest.h"
 
@@ -80,7 +81,7 @@ Digest value_digest(const Entry* entry) {
 
 std::string to_hex(const Digest& digest) {
   std::string text;
-  for (const uint8_t byte : digest) fmt::format_to(std::back_inserter(text), "{:02x}", byte);
+  for (const uint8_t byte : digest) append_format(text, "{:02x}", byte);
   return text;
 }
 

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <numeric>
 
+#include "common/base/append_format.h"
 #include "common/base/text.h"
 #include "common/base/version.h"
 #include "common/command/built_in_modules.h"
@@ -42,18 +43,16 @@ class InfoWriter {
  public:
   void heading(std::string_view name) {
     if (!out_.empty()) out_ += "\r\n";
-    fmt::format_to(std::back_inserter(out_), "# {}\r\n", name);
+    append_format(out_, "# {}\r\n", name);
   }
   template <class T>
   void field(std::string_view name, const T& value) {
-    fmt::format_to(std::back_inserter(out_), "{}:{}\r\n", name, value);
+    append_format(out_, "{}:{}\r\n", name, value);
   }
   void decimal(std::string_view name, double value, int digits = 2) {
-    fmt::format_to(std::back_inserter(out_), "{}:{:.{}f}\r\n", name, value, digits);
+    append_format(out_, "{}:{:.{}f}\r\n", name, value, digits);
   }
-  void percent(std::string_view name, double value) {
-    fmt::format_to(std::back_inserter(out_), "{}:{:.2f}%\r\n", name, value);
-  }
+  void percent(std::string_view name, double value) { append_format(out_, "{}:{:.2f}%\r\n", name, value); }
   void bytes(std::string_view name, uint64_t value) {
     field(name, value);
     human(name, value);
@@ -69,13 +68,13 @@ class InfoWriter {
 void InfoWriter::human(std::string_view name, uint64_t value) {
   static constexpr std::string_view kUnits = "BKMGTPE";
   if (value < 1024) {
-    fmt::format_to(std::back_inserter(out_), "{}_human:{}B\r\n", name, value);
+    append_format(out_, "{}_human:{}B\r\n", name, value);
     return;
   }
   double scaled = static_cast<double>(value);
   size_t unit = 0;
   while (scaled >= 1024 && unit + 1 < kUnits.size()) scaled /= 1024, ++unit;
-  fmt::format_to(std::back_inserter(out_), "{}_human:{:.2f}{}\r\n", name, scaled, kUnits[unit]);
+  append_format(out_, "{}_human:{:.2f}{}\r\n", name, scaled, kUnits[unit]);
 }
 
 double ratio(uint64_t a, uint64_t b) { return b == 0 ? 0 : static_cast<double>(a) / static_cast<double>(b); }

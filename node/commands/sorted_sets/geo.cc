@@ -36,11 +36,7 @@ std::optional<double> read_unit(Call& call, std::string_view text) {
   return std::nullopt;
 }
 
-void reply_distance(resp::Writer& reply, double distance) {
-  char text[64];
-  const auto end = fmt::format_to_n(text, sizeof text, "{:.4f}", distance).out;
-  reply.bulk({text, static_cast<size_t>(end - text)});
-}
+void reply_distance(resp::Writer& reply, double distance) { reply.bulk(fmt::format("{:.4f}", distance)); }
 
 void reply_point(Call& call, geo::Point point) {
   constexpr int kWritesCoordinatesLikeScores = 0x080000;

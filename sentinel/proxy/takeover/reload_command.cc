@@ -23,7 +23,8 @@ constexpr Seconds kWaitForStart{5}, kWaitForOutcome{60};
 // Every local user can see the name, so a reply proves its origin with the whole token.
 sockaddr_un reply_address(uint64_t token) {
   sockaddr_un address{.sun_family = AF_UNIX};
-  fmt::format_to(address.sun_path + 1, "holdfast-reload-{}", static_cast<uint32_t>(token));
+  fmt::format("holdfast-reload-{}", static_cast<uint32_t>(token))
+      .copy(address.sun_path + 1, sizeof address.sun_path - 1);
   return address;
 }
 
