@@ -48,19 +48,19 @@ std::string_view bytes_of(const T& object) {
   return {reinterpret_cast<const char*>(&object), sizeof object};
 }
 
-struct Record {
+struct JournalRecord {
   RecordHead head;
   std::string_view bytes;
 };
 
 // The contents of a journal: records of any age, in order.
-struct Content {
+struct JournalContent {
   std::string name, kernel;
-  std::vector<Record> records;
+  std::vector<JournalRecord> records;
 };
 
-std::optional<Record> record_at(std::string_view journal, uint64_t at, uint64_t nonce) {
-  Record record;
+std::optional<JournalRecord> record_at(std::string_view journal, uint64_t at, uint64_t nonce) {
+  JournalRecord record;
   const std::string_view rest = journal.substr(at);
   if (rest.size() < sizeof record.head) return std::nullopt;
   std::memcpy(&record.head, rest.data(), sizeof record.head);
@@ -72,33 +72,33 @@ std::optional<Record> record_at(std::string_view journal, uint64_t at, uint64_t 
 }
 
 // Returns nothing if the journal was never finished.
-std::optional<Content> parse(std::string_view journal) {
+std::optional<JournalContent> parse(std::string_view journal) {
   Head head;
   if (journal.size() < kBlock) return std::nullopt;
   std::memcpy(&head, journal.data(), sizeof head);
   const uint64_t size = sizeof head + uint64_t{head.name_bytes} + head.kernel_bytes;
   if (head.magic != kMagic || size > kBlock) return std::nullopt;
   if (crc64(0, journal.substr(kHeadChecked, size - kHeadChecked)) != head.checksum) return std::nullopt;
-  Content content{.name = std::string(journal.substr(sizeof head, head.name_bytes)),
-                  .kernel = std::string(journal.substr(sizeof head + head.name_bytes, head.kernel_bytes)),
-                  .records = {}};
+  JournalContent content{.name = std::string(journal.substr(sizeof head, head.name_bytes)),
+                         .kernel = std::string(journal.substr(sizeof head + head.name_bytes, head.kernel_bytes)),
+                         .records = {}};
   for (uint64_t at = kBlock; at < journal.size();) {
     const auto record = record_at(journal, at, head.nonce);
     at += record ? size_of_record(record->bytes.size()) : kBlock;
     if (record) content.records.push_back(*record);
   }
-  std::ranges::sort(content.records, {}, [](const Record& record) { return record.head.sequence; });
+  std::ranges::sort(content.records, {}, [](const JournalRecord& record) { return record.head.sequence; });
   return content;
 }
 
 // Returns the records that continue, without a gap, from what is durable in the file.
-std::vector<Record> needed(const std::vector<Record>& records) {
+std::vector<JournalRecord> needed(const std::vector<JournalRecord>& records) {
   uint64_t reach = 0;
-  for (const Record& record : records) {
+  for (const JournalRecord& record : records) {
     reach = std::max(reach, record.head.position - std::min(record.head.lacking, record.head.position));
   }
-  std::vector<Record> chain;
-  for (const Record& record : records) {
+  std::vector<JournalRecord> chain;
+  for (const JournalRecord& record : records) {
     const uint64_t end = record.head.position + record.bytes.size();
     if (end <= reach) continue;
     if (record.head.position > reach) break;  // what is between was never reported as durable
@@ -109,9 +109,9 @@ std::vector<Record> needed(const std::vector<Record>& records) {
 }
 
 // Returns whether the file agrees with the records. Lost bytes do not count: they are beyond the file's end, or zeros.
-Result<bool> agree(File& file, const std::vector<Record>& records) {
+Result<bool> agree(File& file, const std::vector<JournalRecord>& records) {
   std::string there;
-  for (const Record& record : records) {
+  for (const JournalRecord& record : records) {
     there.resize(record.bytes.size());
     const auto got = file.read_at(record.head.position, there);
     if (!got) return std::unexpected(got.error());
@@ -206,7 +206,7 @@ Result<uint64_t> replay_aof_journal(FileSystem& fs, const std::string& path) {
   if (!file) return std::unexpected(std::move(file.error()));
   const auto size = (*file)->size();
   if (!size) return std::unexpected(size.error());
-  const std::vector<Record> records = needed(journal->records);
+  const std::vector<JournalRecord> records = needed(journal->records);
   const auto agreed = agree(**file, records);
   if (!agreed) return std::unexpected(agreed.error());
   const bool cut = !records.empty() && records.front().head.position > *size;  // into what was durable
@@ -217,7 +217,7 @@ Result<uint64_t> replay_aof_journal(FileSystem& fs, const std::string& path) {
   }
   const bool same_kernel = !journal->kernel.empty() && journal->kernel == fs.kernel();
   uint64_t end = *size;
-  for (const Record& record : records) {
+  for (const JournalRecord& record : records) {
     // Also writes what seems to be there: after a failed sync, only the kernel's memory may have it.
     std::string_view bytes = record.bytes;
     if (same_kernel) bytes = bytes.substr(0, *size > record.head.position ? *size - record.head.position : 0);

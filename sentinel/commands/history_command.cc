@@ -7,7 +7,7 @@ namespace holdfast::sentinel {
 namespace {
 
 // To the microsecond, which is what the file of records keeps too.
-std::string milliseconds(Nanos value) {
+std::string milliseconds_text(Nanos value) {
   const auto microseconds = std::chrono::duration_cast<Micros>(value).count();
   return fmt::format("{:.3f}", static_cast<double>(microseconds) / 1e3);
 }
@@ -41,8 +41,8 @@ void write_record(const FailoverRecord& record, resp::Writer& reply) {
       {"new-ip", record.to ? record.to->host : ""},
       {"new-port", record.to ? fmt::format("{}", record.to->port) : ""},
       {"started-unix-ms", fmt::format("{}", record.started_unix_ms)},
-      {"duration-ms", milliseconds(record.duration)},
-      {"unavailable-ms", record.unavailable ? milliseconds(*record.unavailable) : ""},
+      {"duration-ms", milliseconds_text(record.duration)},
+      {"unavailable-ms", record.unavailable ? milliseconds_text(*record.unavailable) : ""},
   };
   reply.map(std::size(fields) + (record.reason.empty() ? 2 : 3));
   for (const auto& [name, value] : fields) {
@@ -53,7 +53,7 @@ void write_record(const FailoverRecord& record, resp::Writer& reply) {
   reply.map(record.phases.size());
   for (const auto& phase : record.phases) {
     reply.bulk(phase.name);
-    reply.bulk(milliseconds(phase.at));
+    reply.bulk(milliseconds_text(phase.at));
   }
   reply.bulk("candidates");
   reply.array(record.candidates.size());

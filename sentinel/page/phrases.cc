@@ -109,7 +109,7 @@ constexpr Phrase kMemberships[] = {
     {"other_group", "in another group"},
 };
 
-constexpr Phrase kPhases[] = {
+constexpr Phrase kPhasePhrases[] = {
     {"wait_start", "asking the other sentinels for their votes"},
     {"select_slave", "choosing a replica"},
     {"send_failover", "the primary is handing over"},
@@ -154,7 +154,7 @@ EventPhrase event_phrase(std::string_view name) {
   return {find(kOtherEvents, name, ""), false};
 }
 std::string_view membership_phrase(std::string_view word) { return find(kMemberships, word, word); }
-std::string_view phase_phrase(std::string_view phase) { return find(kPhases, phase, phase); }
+std::string_view phase_phrase(std::string_view phase) { return find(kPhasePhrases, phase, phase); }
 std::string_view result_phrase(std::string_view result) { return find(kResults, result, result); }
 std::string_view trigger_phrase(std::string_view trigger) { return find(kTriggers, trigger, trigger); }
 

@@ -15,7 +15,7 @@ namespace holdfast::sentinel {
 
 namespace {
 
-constexpr size_t kFailoversShown = 3;
+constexpr size_t kFailoversInStatus = 3;
 constexpr size_t kNameWidth = 24;
 
 std::string text_of(const Json& json, const char* field) { return printable(json.at(field).get<std::string>()); }
@@ -278,7 +278,7 @@ std::string last_failovers(const Json& group, const Json& history, const StatusV
   for (const Json& failover : history.at("failovers")) failovers.push_back(&failover);
   if (failovers.empty()) return "No failovers so far.\n";
   std::string text = "Last failovers\n";
-  for (size_t i = 0; i < std::min(failovers.size(), kFailoversShown); ++i) {
+  for (size_t i = 0; i < std::min(failovers.size(), kFailoversInStatus); ++i) {
     text += failover_text(*failovers[i], view, false);
   }
   return text;

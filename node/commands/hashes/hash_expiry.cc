@@ -46,7 +46,7 @@ void propagate_set(Call& call, std::string_view key, const std::vector<SetField>
 
 namespace {
 
-constexpr int64_t kNoField = -2, kNotSet = 0, kSet = 1, kDeleted = 2, kWithout = -1;
+constexpr int64_t kNoField = -2, kNotSet = 0, kSet = 1, kFieldDeleted = 2, kWithout = -1;
 
 void reply_all(Call& call, size_t count, int64_t code) {
   call.reply.array(count);
@@ -75,7 +75,7 @@ void expire_fields(Call& call, ExpiryUnit unit) {
       } else if (over) {
         hash.erase(field);
         changes.deleted.push_back(field);
-        codes[i] = kDeleted;
+        codes[i] = kFieldDeleted;
       } else {
         hash.set_expiry(field, *expires_ms);
         changes.expiring.push_back(field);

@@ -25,7 +25,7 @@ void expire_named_fields(Call& call, const Dict::Place& place, const FieldWords&
 namespace {
 
 // Sets the pairs from args[2] on. Returns how many fields are new, or nothing after replying an error.
-std::optional<int64_t> set_pairs(Call& call) {
+std::optional<int64_t> set_field_pairs(Call& call) {
   if (call.argc() % 2 != 0) {
     call.reply.error(fmt::format("ERR wrong number of arguments for '{}' command", call.command.name));
     return std::nullopt;
@@ -68,11 +68,11 @@ void change_field(Call& call, std::string_view event, Next&& next) {
 }
 
 void hset(Call& call) {
-  if (const auto added = set_pairs(call)) call.reply.integer(*added);
+  if (const auto added = set_field_pairs(call)) call.reply.integer(*added);
 }
 
 void hmset(Call& call) {
-  if (set_pairs(call)) call.reply.ok();
+  if (set_field_pairs(call)) call.reply.ok();
 }
 
 void hsetnx(Call& call) {

@@ -181,7 +181,7 @@ constexpr CommandSpec row(std::string_view name, int arity, uint64_t flags, std:
 
 constexpr std::string_view kOnAllShards = "request_policy:all_shards response_policy:all_succeeded";
 
-constexpr CommandRow kSubcommands[] = {
+constexpr CommandRow kFunctionSubcommands[] = {
     {row("delete", 3, kWrite | kNoScript, kOnAllShards), function_delete},
     {row("dump", 2, kNoScript), function_dump},
     {row("flush", -2, kWrite | kNoScript, kOnAllShards), function_flush},
@@ -200,7 +200,7 @@ constexpr CommandRow kFunctionRows[] = {
      fcall<false>},
     {invocation_spec("fcall_ro", true, kRunsFunction, "7.0.0", "Which keys are read is known only when it runs"),
      fcall<true>},
-    {{.name = "function", .arity = -2, .group = "scripting", .since = "7.0.0"}, nullptr, kSubcommands},
+    {{.name = "function", .arity = -2, .group = "scripting", .since = "7.0.0"}, nullptr, kFunctionSubcommands},
 };
 
 constexpr std::string_view kFunctionReference = R"(

@@ -15,21 +15,21 @@ void module_refused(Call& call) {
 
 using namespace command;  // flags
 
-constexpr CommandSpec row(std::string_view name, int arity, uint64_t flags, std::string_view since,
-                          std::string_view tips = {}) {
+constexpr CommandSpec module_row(std::string_view name, int arity, uint64_t flags, std::string_view since,
+                                 std::string_view tips = {}) {
   return {.name = name, .arity = arity, .flags = flags, .group = "server", .since = since, .tips = tips};
 }
 
 constexpr CommandRow kModuleSubcommands[] = {
-    {row("help", 2, kLoading | kStale, "5.0.0"), server::adapted<Call, server::help_command>},
-    {row("list", 2, kAdmin | kRepeatable | kNoScript, "4.0.0", "nondeterministic_output_order"), module_list},
-    {row("load", -3, kAdmin | kNoScript | kNoAsyncLoading, "4.0.0"), module_refused},
-    {row("loadex", -3, kAdmin | kNoScript | kNoAsyncLoading, "7.0.0"), module_refused},
-    {row("unload", 3, kAdmin | kNoScript | kNoAsyncLoading, "4.0.0"), module_refused},
+    {module_row("help", 2, kLoading | kStale, "5.0.0"), server::adapted<Call, server::help_command>},
+    {module_row("list", 2, kAdmin | kRepeatable | kNoScript, "4.0.0", "nondeterministic_output_order"), module_list},
+    {module_row("load", -3, kAdmin | kNoScript | kNoAsyncLoading, "4.0.0"), module_refused},
+    {module_row("loadex", -3, kAdmin | kNoScript | kNoAsyncLoading, "7.0.0"), module_refused},
+    {module_row("unload", 3, kAdmin | kNoScript | kNoAsyncLoading, "4.0.0"), module_refused},
 };
 
 constexpr CommandRow kModuleRows[] = {
-    {row("module", -2, 0, "4.0.0"), nullptr, kModuleSubcommands},
+    {module_row("module", -2, 0, "4.0.0"), nullptr, kModuleSubcommands},
 };
 
 constexpr std::string_view kModuleReference = R"(

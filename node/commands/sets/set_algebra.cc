@@ -89,20 +89,20 @@ void subtract(const Sets& sets, Visit&& visit) {
   });
 }
 
-enum class Operation : uint8_t { intersection, united, difference };
+enum class SetOperation : uint8_t { intersection, united, difference };
 
 // Calls visit(member) for each member of the result.
 template <class Visit>
-void compute(Operation operation, const Sets& sets, const EncodingLimits& limits, Visit&& visit) {
+void compute(SetOperation operation, const Sets& sets, const EncodingLimits& limits, Visit&& visit) {
   switch (operation) {
-    case Operation::intersection:
+    case SetOperation::intersection:
       return intersect(sets, [&](std::string_view member) {
         visit(member);
         return true;
       });
-    case Operation::difference:
+    case SetOperation::difference:
       return subtract(sets, visit);
-    case Operation::united: {
+    case SetOperation::united: {
       SetObject all;
       unite(sets, all, limits);
       all.for_each(visit);
@@ -110,7 +110,7 @@ void compute(Operation operation, const Sets& sets, const EncodingLimits& limits
   }
 }
 
-void reply_result(Call& call, Operation operation) {
+void reply_result(Call& call, SetOperation operation) {
   const auto found = find_sets(call, call.args.subspan(1));
   if (!found) return;
   const size_t mark = call.reply.begin_deferred();
@@ -122,13 +122,13 @@ void reply_result(Call& call, Operation operation) {
   call.reply.end_deferred_set(mark, count);
 }
 
-void store_result(Call& call, Operation operation, std::string_view event) {
+void store_result(Call& call, SetOperation operation, std::string_view event) {
   const std::string_view target = call.args[1];
   const auto found = find_sets(call, call.args.subspan(2));
   if (!found) return;
   const EncodingLimits& limits = call.node.config().encodings;
   auto result = std::make_unique<SetObject>();
-  if (operation == Operation::united) {
+  if (operation == SetOperation::united) {
     unite(found->sets, *result, limits);
   } else {
     const SetObject* first = found->sets.front();  // the result has no more members than this
@@ -147,12 +147,12 @@ void store_result(Call& call, Operation operation, std::string_view event) {
   call.reply.integer(static_cast<int64_t>(size));
 }
 
-void sinter(Call& call) { reply_result(call, Operation::intersection); }
-void sunion(Call& call) { reply_result(call, Operation::united); }
-void sdiff(Call& call) { reply_result(call, Operation::difference); }
-void sinterstore(Call& call) { store_result(call, Operation::intersection, "sinterstore"); }
-void sunionstore(Call& call) { store_result(call, Operation::united, "sunionstore"); }
-void sdiffstore(Call& call) { store_result(call, Operation::difference, "sdiffstore"); }
+void sinter(Call& call) { reply_result(call, SetOperation::intersection); }
+void sunion(Call& call) { reply_result(call, SetOperation::united); }
+void sdiff(Call& call) { reply_result(call, SetOperation::difference); }
+void sinterstore(Call& call) { store_result(call, SetOperation::intersection, "sinterstore"); }
+void sunionstore(Call& call) { store_result(call, SetOperation::united, "sunionstore"); }
+void sdiffstore(Call& call) { store_result(call, SetOperation::difference, "sdiffstore"); }
 
 void sintercard(Call& call) {
   const auto number = read_integer_in(call, call.args[1], 1, INT64_MAX, "ERR numkeys should be greater than 0");

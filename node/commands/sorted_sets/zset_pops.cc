@@ -21,7 +21,7 @@ enum class Where : uint8_t { min, max };
 std::string_view pop_command(Where where) { return where == Where::min ? "ZPOPMIN" : "ZPOPMAX"; }
 
 // The shape of the reply.
-enum class Shape : uint8_t {
+enum class PopReply : uint8_t {
   flat,         // member, score, member, score ...
   pairs,        // [member, score], [member, score] ...
   named,        // key, member, score                      (BZPOPMIN)
@@ -29,20 +29,20 @@ enum class Shape : uint8_t {
 };
 
 // Pops `count` elements from one end and replies them. Requires that the key holds a sorted set.
-void pop(Call& call, std::string_view key, Where where, size_t count, Shape shape) {
+void pop(Call& call, std::string_view key, Where where, size_t count, PopReply shape) {
   const auto take = [&](const ZsetObject& set) {
     count = std::min(count, set.size());
     const bool from_end = where == Where::max;
     const RankRange range = from_end ? RankRange{set.size() - count, set.size()} : RankRange{0, count};
     resp::Writer& reply = call.reply;
-    if (shape == Shape::named || shape == Shape::named_pairs) {
-      reply.array(shape == Shape::named ? 3 : 2);
+    if (shape == PopReply::named || shape == PopReply::named_pairs) {
+      reply.array(shape == PopReply::named ? 3 : 2);
       reply.bulk(key);
     }
-    if (shape == Shape::flat) reply.array(count * 2);
-    if (shape == Shape::pairs || shape == Shape::named_pairs) reply.array(count);
+    if (shape == PopReply::flat) reply.array(count * 2);
+    if (shape == PopReply::pairs || shape == PopReply::named_pairs) reply.array(count);
     visit_range(set, range, from_end, [&](std::string_view member, double score) {
-      if (shape == Shape::pairs || shape == Shape::named_pairs) reply.array(2);
+      if (shape == PopReply::pairs || shape == PopReply::named_pairs) reply.array(2);
       reply.bulk(member);
       reply.real(score);
     });
@@ -75,7 +75,7 @@ void pop_some(Call& call, Where where) {
   const auto found = find_object<ZsetObject>(call, call.args[1]);
   if (found.wrong) return;
   if (found.object == nullptr || count == 0) return call.reply.array(0);
-  pop(call, call.args[1], where, count, counted && call.reply.protocol() == 3 ? Shape::pairs : Shape::flat);
+  pop(call, call.args[1], where, count, counted && call.reply.protocol() == 3 ? PopReply::pairs : PopReply::flat);
 }
 
 struct Source {
@@ -106,7 +106,7 @@ void pop_or_wait(Call& call, Where where) {
   if (source.wrong) return;
   if (!source.found)
     return call.node.blocking().block(call, keys, *timeout, BlockedReply::null_array, {.type = ValueType::zset});
-  pop(call, source.key, where, 1, Shape::named);
+  pop(call, source.key, where, 1, PopReply::named);
   call.rewrite({pop_command(where), source.key});
 }
 
@@ -152,7 +152,7 @@ bool pop_multi(Call& call, const MultiPop& request) {
   if (!source.found) return false;
   const size_t size = find_object<ZsetObject>(call, source.key).object->size();
   const std::string count = fmt::format_int(std::min(request.count, size)).str();
-  pop(call, source.key, request.where, request.count, Shape::named_pairs);
+  pop(call, source.key, request.where, request.count, PopReply::named_pairs);
   call.rewrite({pop_command(request.where), source.key, count});
   return true;
 }

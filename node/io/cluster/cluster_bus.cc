@@ -17,7 +17,7 @@ namespace {
 constexpr Nanos kToldAgain = Seconds(60);
 
 // "host" of "host:port" or "[host]:port".
-std::string host_of(const std::string& name) {
+std::string host_of_endpoint(const std::string& name) {
   const std::string host = name.substr(0, name.rfind(':'));
   return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
 }
@@ -48,7 +48,7 @@ void ClusterBus::accept(int fd) {
 
 void ClusterBus::introduce(std::unique_ptr<net::Transport> transport) {
   const int fd = transport->fd();
-  const LinkId id = handler_.accepted(host_of(net::peer_name(fd)), host_of(net::local_name(fd)));
+  const LinkId id = handler_.accepted(host_of_endpoint(net::peer_name(fd)), host_of_endpoint(net::local_name(fd)));
   ClusterLink::Owner& owner = *this;
   const auto link = std::make_shared<ClusterLink>(io_, id, owner);
   links_[id] = link;

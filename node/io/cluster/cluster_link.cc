@@ -15,7 +15,7 @@ using net::IoStatus;
 
 namespace {
 
-constexpr size_t kReadBuffer = 64 * 1024;
+constexpr size_t kBusReadBuffer = 64 * 1024;
 constexpr int kReadsInTurn = 16;  // then others get their turn
 constexpr size_t kPiecesAtOnce = 32;
 constexpr size_t kKeptInput = 16 * 1024;
@@ -23,7 +23,7 @@ constexpr size_t kKeptInput = 16 * 1024;
 constexpr size_t kMaxFirstMessage = 16 * 1024 * 1024;
 
 // Bytes are moved on at once, so all links of a thread share one buffer.
-thread_local std::array<char, kReadBuffer> received;
+thread_local std::array<char, kBusReadBuffer> received;
 
 }  // namespace
 

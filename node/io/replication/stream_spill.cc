@@ -17,8 +17,8 @@ namespace {
 
 constexpr uint64_t kSegmentBytes = 64ull * 1024 * 1024;
 // As in the lazy-free thread: a thread that sleeps voluntarily leaves a shared core to the executor.
-constexpr std::chrono::microseconds kWork{200};
-constexpr std::chrono::microseconds kRest{100};
+constexpr std::chrono::microseconds kSpillWork{200};
+constexpr std::chrono::microseconds kSpillRest{100};
 constexpr size_t kPressing = 8 * 1024 * 1024;  // does not sleep while this much waits in memory
 // Exits when idle for this long: a thread that shares the process's open files slows each socket call of the executor.
 constexpr std::chrono::seconds kIdle{5};
@@ -124,8 +124,8 @@ void StreamSpill::run() {
       // Skips a chunk that is no longer needed, and reports it as done.
       report(job.chunk < forgotten ? Outcome{.job = {.chunk = job.chunk, .is_write = job.is_write, .round = job.round}}
                                    : carry_out(std::move(job)));
-      if (pressing < kPressing && std::chrono::steady_clock::now() - begin >= kWork) {
-        std::this_thread::sleep_for(kRest);
+      if (pressing < kPressing && std::chrono::steady_clock::now() - begin >= kSpillWork) {
+        std::this_thread::sleep_for(kSpillRest);
         begin = std::chrono::steady_clock::now();
       }
       lock.lock();

@@ -8,7 +8,7 @@ namespace {
 
 constexpr Millis kGrid{50};
 constexpr Millis kCoarsePeriod{500};
-constexpr int kMaxDoublings = 3;
+constexpr int kMaxHandshakeDoublings = 3;
 
 }  // namespace
 
@@ -16,7 +16,7 @@ Millis connect_timeout(Millis down_after) { return std::clamp(down_after / 2, Mi
 
 Nanos patience(const Link& link, Millis timeout) {
   // On an overloaded machine, abandoning each handshake after the same time only adds work, and no link ever comes up.
-  if (link.shakes_hands) return timeout * (1 << std::min(link.abandoned_handshakes, kMaxDoublings));
+  if (link.shakes_hands) return timeout * (1 << std::min(link.abandoned_handshakes, kMaxHandshakeDoublings));
   if (!link.round_trip) return timeout;
   return std::min<Nanos>(timeout, std::max<Nanos>(Millis(500), 4 * *link.round_trip));
 }
