@@ -2,12 +2,14 @@
 
 import json
 import os
+import pathlib
 import re
 import tarfile
+import time
 
 import pytest
 
-from harness import free_port
+from harness import Workspace, free_port
 from proxies import PlainClient
 from released_files import HERE, HOST, all_known, all_values
 from released_state import RECEIPTS, UNDELIVERED
@@ -108,3 +110,16 @@ def test_a_resumed_client_gets_its_reply_from_a_receipt(space, said, name):
     with PlainClient(node_on_a_free_port(space, name).port) as proxy:
         assert proxy(*(argument.encode("latin-1") for argument in said[name])) == "LINKED"
         assert f"{UNDELIVERED}\r\n".encode() in proxy.file
+
+
+@pytest.mark.parametrize("path", sorted(HERE.glob("cluster/*.conf")), ids=lambda path: path.stem)
+def test_a_cluster_node_remembers_its_imported_and_offered_slots(space: Workspace, path: pathlib.Path) -> None:
+    # Other tests may be using the stored ports, and a node forgets its imports after a minute.
+    text = re.sub(r":\d+@\d+", lambda _: f":{free_port()}@{free_port()}", path.read_text())
+    saved = space.subfolder("node") / "nodes.conf"
+    saved.write_text(re.sub(r"importedAt \d+", f"importedAt {int(time.time() * 1000)}", text))
+    node = space.node("node", f"cluster-enabled yes\ncluster-port {free_port()}\n")
+    assert node.cli("CLUSTER", "SAVECONFIG") == "OK\n"
+    assert f":{node.port}@" in saved.read_text()
+    for pattern in (r"(\w{40}) \S+ myself", r"myself.* connected (.*)", r" imported (\S+)", r" offered (\S+)"):
+        assert re.search(pattern, saved.read_text())[1] == re.search(pattern, text)[1]

@@ -5,7 +5,8 @@ stopped, `log` of one that was killed under `appendfsync always`, `sentinel` of 
 vote, and `said.json`: what the three answered. test_released_files.py opens them all. The log's journal counts after a
 reboot only: to make it one of another boot, mount a file with a UUID over /proc/sys/kernel/random/boot_id first.
 
-Since 0.4.0, an archive also has `sentinel-state-dir` and the directories of released_state.py.
+Since 0.4.0, an archive also has `sentinel-state-dir` and the directories of released_state.py. If a version has two archives, the
+one with a commit in its name is from the release, and the other is from an earlier build.
 """
 
 import json
