@@ -30,7 +30,7 @@ class Watched:
         self.space = space
         # These nodes are a cache, which waits for newer data and keeps replaced data only if it is told to.
         self.group = Group(space, http=True, extra="sentinel newest-data-timeout myprimary 360000\n",
-                           node_conf='save ""\nrepl-diskless-sync-delay 0\nkept-data-without-persistence yes\n')
+                           node_conf='save ""\nrepl-diskless-sync-delay 0\nkept-data-without-persistence yes\n', down_after_ms=1000)
         for node in self.group.nodes:
             self.config(node, "masterauth", SECRET)
         for sentinel in self.group.sentinels:

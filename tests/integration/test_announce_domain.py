@@ -19,7 +19,7 @@ class NamedGroup(JoinedGroup):
 
 
 def test_only_clients_get_names(space: Workspace) -> None:
-    group = NamedGroup(space)
+    group = NamedGroup(space, down_after_ms=1000)
     assert group.members[0].start().state()["ip"] == "0.0.0.0"
     for member in group.members[1:]:
         member.start()

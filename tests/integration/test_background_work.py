@@ -36,6 +36,7 @@ def test_keys_that_expire_at_once_go_here_and_on_the_replica(space):
     assert client.get("stays") == "x"
 
 
+@pytest.mark.timing
 def test_idle_node_wakes_up_no_more_than_hz_asks_for(space):
     node = space.node("node", 'save ""\nhz 10\n')
     client = node.client()
@@ -118,6 +119,7 @@ def test_lazyfree_options_are_obeyed(space, option, change):
 
 
 @pytest.mark.jemalloc
+@pytest.mark.timing
 def test_memory_is_compacted_after_deletes(space):
     # With its default share of a few percent, compaction takes more than a minute on a busy machine.
     share = "active-defrag-cycle-min 75\nactive-defrag-cycle-max 75\n"
@@ -172,6 +174,7 @@ def node_with_hogs(space, processors):
 
 
 @pytest.mark.parametrize("count", [1, 2])
+@pytest.mark.timing
 def test_a_save_ends_on_processors_that_others_fill(space, count):
     """Its writer takes only time that nobody else wants, unless that is none."""
     client = node_with_hogs(space, sorted(os.sched_getaffinity(0))[:count])
@@ -180,6 +183,7 @@ def test_a_save_ends_on_processors_that_others_fill(space, count):
     assert client.info("persistence")["rdb_last_bgsave_status"] == "ok"
 
 
+@pytest.mark.timing
 def test_a_flush_does_not_wait_for_a_save_that_has_no_processor(space):
     client = node_with_hogs(space, sorted(os.sched_getaffinity(0)))
     took = []

@@ -75,6 +75,7 @@ def status(node: Server, path: str) -> int:
 
 
 @pytest.mark.parametrize("strict, seconds", [(False, 4), (True, 4), long(False, 13), long(True, 13)])
+@pytest.mark.timing
 def test_a_slow_write_is_acknowledged_and_disturbs_nothing(space: Workspace, strict: bool, seconds: int) -> None:
     group = start_group(space, "isolated-primary-timeout 2000\ntimeout 3\n", strict=strict, down_after_ms=2000)
     mark = len(group.primary.log())
@@ -87,6 +88,7 @@ def test_a_slow_write_is_acknowledged_and_disturbs_nothing(space: Workspace, str
 
 
 @pytest.mark.parametrize("shape", ["clients", long("pipeline")])
+@pytest.mark.timing
 def test_a_primary_that_keeps_finishing_requests_may_exceed_the_timeout(space: Workspace, shape: str) -> None:
     group = start_group(space, "isolated-primary-timeout 2000\n", "sentinel busy-timeout myprimary 3000\n", down_after_ms=2000)
     command = ("EVAL", SLOW_WRITE, 0, 0.5)
@@ -100,8 +102,9 @@ def test_a_primary_that_keeps_finishing_requests_may_exceed_the_timeout(space: W
 
 
 @pytest.mark.long
+@pytest.mark.timing
 def test_a_transaction_of_medium_commands_is_one_busy_period(space: Workspace) -> None:
-    group = start_group(space)
+    group = start_group(space, down_after_ms=1000)
     mark = len(group.primary.log())
     with busy_primary(group, ("MULTI",), *[("EVAL", SPIN, 0, 0.05)] * 50, ("EXEC",)):
         assert_undisturbed(group.sentinels, group.primary, mark)
@@ -116,6 +119,7 @@ def test_waiting_for_the_target_of_migrate_is_busy(space: Workspace) -> None:
     assert_undisturbed(group.sentinels, group.primary, mark)
 
 
+@pytest.mark.timing
 def test_slow_file_operations_are_busy_and_a_hung_one_is_down(space: Workspace) -> None:
     disk = Disk(space)
     node = disk.start(NODE + "appendonly yes\nappendfsync always\n")
@@ -137,8 +141,9 @@ def test_slow_file_operations_are_busy_and_a_hung_one_is_down(space: Workspace) 
 
 
 @pytest.mark.long
+@pytest.mark.timing
 def test_voters_may_take_as_long_for_a_write_as_their_primary(space: Workspace) -> None:
-    group = start_group(space, strict=True)
+    group = start_group(space, strict=True, down_after_ms=1000)
     with PlainClient(group.primary.port) as client:
         client("ZADD", "z", *(word for i in range(50_000) for word in (i, i)))
         mark, copies, took = len(group.primary.log()), 16, 0.0
@@ -151,12 +156,13 @@ def test_voters_may_take_as_long_for_a_write_as_their_primary(space: Workspace) 
     assert "Asking the sentinels" not in group.primary.log()[mark:]
 
 
+@pytest.mark.timing
 def test_it_works_with_tls_threads_renamed_commands_and_the_documented_user(space: Workspace) -> None:
     space.certificates = Certificates(space.subfolder("certificates"))
     rules = re.search(r"`(allchannels \+multi.*?)`", (ROOT / "docs/operating/sentinel.md").read_text())[1].replace("\\", "")
     conf = f"io-threads 2\nuser watcher on >secret {rules}\nrename-command SLAVEOF follow\nrename-command EVAL hidden\n"
     extra = "sentinel auth-user myprimary watcher\nsentinel auth-pass myprimary secret\nsentinel rename-command myprimary SLAVEOF follow\n"
-    group = start_group(space, conf, PATIENT + extra, replicas=1, sentinels=1)
+    group = start_group(space, conf, PATIENT + extra, replicas=1, sentinels=1, down_after_ms=1000)
     mark = len(group.primary.log())
     with group.primary.client() as client:
         assert client.execute_command("hidden", SLOW_WRITE, 0, 2.5) == 2
@@ -164,6 +170,7 @@ def test_it_works_with_tls_threads_renamed_commands_and_the_documented_user(spac
     assert "#EVAL from" in group.sentinels[0].log()
 
 
+@pytest.mark.timing
 def test_a_joined_group_names_the_client_behind_the_proxy(space: Workspace) -> None:
     class Deployment(JoinedGroup):
         name = "shop"
@@ -171,7 +178,7 @@ def test_a_joined_group_names_the_client_behind_the_proxy(space: Workspace) -> N
         def conf(self, role: str) -> str:
             return super().conf(role) + ("io-threads 2\nmaxmemory 100mb\n" if role == "node" else "")
 
-    group = Deployment(space, strict=True)
+    group = Deployment(space, strict=True, down_after_ms=1000)
     primary = group.start().node
     group.sentinels = [member.sentinel for member in group.members]
     wait_links(primary, 3)
@@ -184,7 +191,7 @@ def test_a_joined_group_names_the_client_behind_the_proxy(space: Workspace) -> N
 
 @pytest.mark.parametrize("how", ["pause", long("kill")])
 def test_a_primary_that_dies_while_busy_is_not_waited_for(space: Workspace, how: str) -> None:
-    group = start_group(space)
+    group = start_group(space, down_after_ms=1000)
     with busy_primary(group, FOR_EVER):
         began = time.monotonic()
         getattr(group.primary, how)()
@@ -193,13 +200,14 @@ def test_a_primary_that_dies_while_busy_is_not_waited_for(space: Workspace, how:
 
 
 def test_a_sleeping_primary_is_down(space: Workspace) -> None:
-    group = start_group(space)
+    group = start_group(space, down_after_ms=1000)
     with PlainClient(group.primary.port) as client:
         client.send("DEBUG SLEEP 600")
         group.wait_new_primary(group.primary)
 
 
 @pytest.mark.long
+@pytest.mark.timing
 def test_a_script_is_killed_only_near_the_timeout(space: Workspace) -> None:
     group = start_group(space, "busy-reply-threshold 100\n", "sentinel busy-timeout myprimary 8000\n", down_after_ms=4000)
     mark, began = len(group.primary.log()), time.monotonic()
@@ -210,8 +218,9 @@ def test_a_script_is_killed_only_near_the_timeout(space: Workspace) -> None:
 
 
 @pytest.mark.parametrize("conf", ["busy-reply-threshold 100\n", long(NO_BUSY_REPLIES)], ids=["replying", "silent"])
+@pytest.mark.timing
 def test_a_write_that_outlasts_the_timeout_is_not_acknowledged(space: Workspace, conf: str) -> None:
-    group = start_group(space, conf + "isolated-primary-timeout 1000\n", "sentinel busy-timeout myprimary 2000\n")
+    group = start_group(space, conf + "isolated-primary-timeout 1000\n", "sentinel busy-timeout myprimary 2000\n", down_after_ms=1000)
     with PlainClient(group.primary.port) as client:
         client.send(("EVAL", SLOW_WRITE, 0, 6))
         assert client.is_closed()
@@ -222,7 +231,7 @@ def test_a_write_that_outlasts_the_timeout_is_not_acknowledged(space: Workspace,
 @pytest.mark.parametrize("strict", [False, True])
 @pytest.mark.parametrize("conf", ["", NO_BUSY_REPLIES], ids=["replying", "silent"])
 def test_health_checks_pass_until_an_operator_replaces_the_primary(space: Workspace, strict: bool, conf: str) -> None:
-    group = start_group(space, conf, strict=strict, http=True)
+    group = start_group(space, conf, strict=strict, http=True, down_after_ms=1000)
     poll(lambda: all(status(node, "/joinedz") == 200 for node in group.nodes), 20, "all nodes have joined")
     with busy_primary(group, FOR_EVER):
         end = time.monotonic() + 12  # the checks tolerate any stall of five seconds
@@ -238,7 +247,7 @@ def test_health_checks_pass_until_an_operator_replaces_the_primary(space: Worksp
 
 @pytest.mark.long
 def test_sigterm_takes_effect_after_the_command(space: Workspace) -> None:
-    group = start_group(space)
+    group = start_group(space, down_after_ms=1000)
     with busy_primary(group, ("EVAL", SLOW_WRITE, 0, 3)) as client:
         group.primary.signal(signal.SIGTERM)
         assert client.read() == 2

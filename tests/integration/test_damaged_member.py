@@ -88,10 +88,10 @@ def test_a_file_of_a_newer_version_is_not_damaged(space: Workspace) -> None:
 @LONG
 @pytest.mark.parametrize("conf", ["", "primary-recovery-timeout 0\n", "strict-mode yes\n"])
 def test_a_damaged_primary_is_replaced_and_rejoins(space: Workspace, conf: str) -> None:
-    group = Group(space, node_conf=AOF + conf, strict="strict" in conf)
+    group = Group(space, node_conf=AOF + conf, strict="strict" in conf, down_after_ms=1000)
     old = group.primary
     fill(old, group.nodes[1:])
-    poll(lambda: all(node.info("replication")["group_id"] for node in group.nodes), 20, "the group has an ID")
+    group.wait_settled(identified=True)
     voter = old.info("replication").get("strict_copy")
     old.kill()
     damage(old, INCREMENT)

@@ -248,7 +248,7 @@ def test_a_crash_during_a_restore_leaves_one_dataset_everywhere(space, conf, rul
 
 @pytest.mark.parametrize("conf", [PLAIN, AOF], ids=["memory", "aof"])
 def test_a_restore_in_strict_mode_survives_the_loss_of_the_primary(space, conf):
-    group = Group(space, node_conf=conf, strict=True)
+    group = Group(space, node_conf=conf, strict=True, down_after_ms=1000)
     primary = group.primary
     back_up_and_spoil(primary)
     assert restore(primary) == "OK"

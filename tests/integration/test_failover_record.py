@@ -54,7 +54,7 @@ def events_since(sentinel, seen=""):
 
 
 def test_a_failover_is_recorded_with_its_reasons(space):
-    group = Group(space, http=True)
+    group = Group(space, http=True, down_after_ms=1000)
     old, name = group.primary, group.name
     with group.nodes[2].client() as client:
         client.config_set("replica-priority", 0)

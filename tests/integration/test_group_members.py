@@ -52,7 +52,7 @@ def test_a_new_replica_is_found_without_polling(space: Workspace) -> None:
 
 
 def test_a_group_in_which_only_a_replica_persists_is_not_a_cache(space: Workspace) -> None:
-    group = Group(space, replicas=0, sentinels=1)
+    group = Group(space, replicas=0, sentinels=1, down_after_ms=1000)
     replica = space.node("replica", AOF + f"replicaof 127.0.0.1 {group.primary.port}\n")
     group.nodes.append(replica)
     fill(group)
@@ -88,7 +88,7 @@ def test_a_former_member_and_its_old_group_leave_each_other_alone(space: Workspa
 
 @pytest.mark.long
 def test_a_replica_that_missed_a_removal_does_not_bring_the_reused_node_back(space: Workspace) -> None:
-    group = Group(space, node_conf=AOF + "appendfsync always\n", strict=True, replicas=3)
+    group = Group(space, node_conf=AOF + "appendfsync always\n", strict=True, replicas=3, down_after_ms=1000)
     fill(group)
     leaver = group.nodes.pop()
     group.nodes[2].stop()
@@ -107,7 +107,7 @@ def test_a_replica_that_missed_a_removal_does_not_bring_the_reused_node_back(spa
 
 
 def test_new_sentinels_wait_for_the_last_replica_with_the_data(space: Workspace) -> None:
-    group = Group(space, node_conf=AOF)
+    group = Group(space, node_conf=AOF, down_after_ms=1000)
     fill(group)
     with group.sentinels[2].client() as client:
         poll(lambda: "group-id" in client.sentinel_master(group.name), 20, "the surviving sentinel knows the group ID")

@@ -1,6 +1,5 @@
 """A node whose disk hangs says so, stays controllable, is replaced, and rejoins when the disk recovers."""
 
-import os
 import select
 import subprocess
 import time
@@ -12,6 +11,7 @@ import pytest
 import cluster
 from harness import REDIS, Group, Server, Workspace, poll, time_limit
 from proxies import PlainClient, start_proxy
+from releases import V0_4, with_0_4
 from sick_disk import SYNCS, SickDisks
 from tiers import long
 
@@ -19,7 +19,6 @@ pytestmark = pytest.mark.ours
 
 EVERYSEC = 'save ""\nrepl-diskless-sync-delay 0\nappendonly yes\nshutdown-timeout 1\n'
 ALWAYS = EVERYSEC + "appendfsync always\n"
-PREVIOUS = os.environ.get("HOLDFAST_PREVIOUS_BIN")
 
 
 @pytest.fixture
@@ -134,7 +133,7 @@ def test_a_full_sync_waits_for_the_disk_without_blocking_the_node(space: Workspa
 
 @pytest.mark.parametrize("strict", [True, False], ids=["strict", "plain"])
 def test_clients_of_the_proxy_notice_only_a_pause(space: Workspace, disks: SickDisks, strict: bool) -> None:
-    group = Group(space, node_conf=ALWAYS + "logfile server.log\nio-threads 2\nmaxmemory 100mb\n", strict=strict)
+    group = Group(space, node_conf=ALWAYS + "logfile server.log\nio-threads 2\nmaxmemory 100mb\n", strict=strict, down_after_ms=1000)
     proxy, old = start_proxy(space, group, "proxy-hold-time 120000\n"), group.primary
     with PlainClient(proxy.port) as early, PlainClient(proxy.port) as late:
         assert (early("INCR n"), late("INCR n")) == (1, 2)
@@ -157,7 +156,6 @@ def group_of_saved_voters(space: Workspace) -> Group:
     group = Group(space, node_conf=ALWAYS, strict=True, down_after_ms=3000)
     assert group.primary.client().incr("n") == 1
     for node in group.nodes:
-        poll(lambda n=node: "strict:" in (n.folder / f"node-{n.port}.state").read_text(), 20, "the voter has saved its state")
         poll(lambda n=node: n.client().get("n") == "1", 20, "the voter has the write")
     return group
 
@@ -225,13 +223,11 @@ def test_a_primary_that_may_not_hand_over_is_replaced(space: Workspace, disks: S
     check_rejoins(disks, old, group.wait_new_primary(old))
 
 
-@pytest.mark.parametrize("sentinels", ["redis", long("off"), long("previous"), long("previous-strict")])
+@pytest.mark.parametrize("sentinels", ["redis", long("off"), with_0_4("0.4.0"), with_0_4("0.4.0-strict")])
 def test_sentinels_replace_the_primary_without_sick_timeout(space: Workspace, disks: SickDisks, sentinels: str) -> None:
-    if sentinels.startswith("previous") and not PREVIOUS:
-        pytest.skip("HOLDFAST_PREVIOUS_BIN is not set")
-    kind = {"redis": REDIS, "off": space.kind}.get(sentinels, f"{PREVIOUS}/holdfast-sentinel")
+    kind = {"redis": REDIS, "off": space.kind}.get(sentinels, f"{V0_4}/holdfast-sentinel")
     group = Group(space, node_conf=ALWAYS, kind=kind, node_kind=space.kind, strict=sentinels.endswith("strict"),
-                  extra="sentinel sick-timeout myprimary 0\n" if sentinels == "off" else "")
+                  extra="sentinel sick-timeout myprimary 0\n" if sentinels == "off" else "", down_after_ms=1000)
     with PlainClient(group.primary.port) as client:
         assert client("SET acknowledged 1") == "OK"
         disks.hang_at(group.primary, lambda: client.send("INCR n"))

@@ -83,6 +83,7 @@ def info(host, node, section="replication"):
 @pytest.mark.ours
 @pytest.mark.skipif(available() is not None, reason=str(available()))
 @pytest.mark.parametrize("sentinel_kind", [HOLDFAST, tiers.long(REDIS)])
+@pytest.mark.timing
 def test_a_cut_loses_nothing_after_one_period(space, sentinel_kind):
     conf = f"isolated-primary-timeout {DOWN_AFTER_MS}\n" if GUARDED else ""
     with Network(3) as hosts:
@@ -179,6 +180,7 @@ class Steady:
 
 @pytest.mark.ours
 @pytest.mark.parametrize("sentinel_kind", [HOLDFAST, REDIS])
+@pytest.mark.timing
 def test_nothing_is_refused_while_all_is_well(space, sentinel_kind):
     """What an operator does to a running group, and what happens to one."""
     group = guarded_group(space, sentinel_kind, guard=0)

@@ -55,10 +55,10 @@ def clone(original: Member, copy: Member) -> None:
 
 @each_mode
 def test_copied_volumes_form_a_separate_group(space: Workspace, strict: bool) -> None:
-    production = JoinedGroup(space, strict=strict)
+    production = JoinedGroup(space, strict=strict, down_after_ms=1000)
     primary = production.start()
     production.write(primary, KEYS)
-    staging = JoinedGroup(space, strict=strict, regenerate=False, label="copy")
+    staging = JoinedGroup(space, strict=strict, regenerate=False, label="copy", down_after_ms=1000)
     for original, copy in zip(production.members, staging.members):
         poll(lambda o=original: not strict or any("\nstrict: " in state.read_text() for state in o.volume.glob("node-*.state")), 20,
              "the voter state is saved")
@@ -151,7 +151,7 @@ def test_a_node_that_is_taken_for_a_copy_joins_with_the_sentinels_list(space: Wo
 
 @long
 def test_an_unlisted_clone_joins_only_once_it_is_listed(space: Workspace) -> None:
-    group = JoinedGroup(space, dns=True, regenerate=False, strict=True)
+    group = JoinedGroup(space, dns=True, regenerate=False, strict=True, down_after_ms=1000)
     primary = group.start()
     original, copy = replicas_of(group, primary)[0], Member(group, 3, *group.shared_ports)
     clone(original, copy)
@@ -168,7 +168,7 @@ def test_an_unlisted_clone_joins_only_once_it_is_listed(space: Workspace) -> Non
 
 @long
 def test_a_primary_that_is_no_longer_listed_is_still_demoted(space: Workspace) -> None:
-    group = JoinedGroup(space, dns=True)
+    group = JoinedGroup(space, dns=True, down_after_ms=1000)
     old = group.start()
     group.members.remove(old)
     group.members.append(Member(group, 3, *group.shared_ports))
@@ -184,7 +184,7 @@ def test_a_primary_that_is_no_longer_listed_is_still_demoted(space: Workspace) -
 @pytest.mark.skipif(available() is not None, reason=str(available()))
 def test_a_member_may_leave_the_default_port(space: Workspace) -> None:
     with contextlib.closing(Namespace()) as network, network:
-        group = JoinedGroup(space, dns=True, regenerate=False, strict=True)
+        group = JoinedGroup(space, dns=True, regenerate=False, strict=True, down_after_ms=1000)
         group.shared_ports = (6379, group.shared_ports[1])
         for member in group.members:
             member.ports["node"] = 6379
@@ -200,7 +200,7 @@ def test_a_member_may_leave_the_default_port(space: Workspace) -> None:
 @long
 @pytest.mark.parametrize("mode", ["plain", "strict"])
 def test_a_grown_group_survives_the_restart_of_a_sentinel_with_the_old_list(space: Workspace, mode: str) -> None:
-    group = JoinedGroup(space, strict=mode == "strict", regenerate=False)
+    group = JoinedGroup(space, strict=mode == "strict", regenerate=False, down_after_ms=1000)
     old = group.start()
     group.size = 5
     for member in group.add(2):
@@ -236,7 +236,7 @@ def test_outside_sentinels_do_not_keep_a_group_from_its_nodes(space: Workspace) 
 
 
 def test_a_listed_twin_does_not_stand_in_for_its_original(space: Workspace) -> None:
-    group = JoinedGroup(space, regenerate=False)
+    group = JoinedGroup(space, regenerate=False, down_after_ms=1000)
     primary = group.start()
     original, copy = replicas_of(group, primary)
     copy.kill(lose_volume=True)
@@ -260,7 +260,7 @@ def test_a_listed_twin_does_not_stand_in_for_its_original(space: Workspace) -> N
 
 @pytest.mark.parametrize("case", ["strict", *(pytest.param(case, marks=long) for case in ("plain", "redis", "named", "restarted"))])
 def test_a_follower_is_moved_to_the_new_primary_and_never_promoted(space: Workspace, case: str) -> None:
-    group = JoinedGroup(space, strict=case == "strict", regenerate=False)
+    group = JoinedGroup(space, strict=case == "strict", regenerate=False, down_after_ms=1000)
     old = group.start()
     host = "127.0.0.1" if case == "plain" else "localhost"
     conf = f"replica-priority 1\nreplicaof {host} {old.node.port}\n"
@@ -294,7 +294,7 @@ def test_a_follower_is_moved_to_the_new_primary_and_never_promoted(space: Worksp
 
 @pytest.mark.parametrize("case", ["plain", *(pytest.param(case, marks=long) for case in ("strict", "restarted", "resized"))])
 def test_the_last_survivor_can_be_promoted(space: Workspace, case: str) -> None:
-    group = JoinedGroup(space, strict=case == "strict")
+    group = JoinedGroup(space, strict=case == "strict", down_after_ms=1000)
     primary = group.start()
     group.write(primary, KEYS)
     survivor = replicas_of(group, primary)[0]

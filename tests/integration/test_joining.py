@@ -31,7 +31,7 @@ def others(group, member):
 
 @pytest.mark.parametrize("first", ["node", pytest.param("sentinel", marks=long)])
 def test_the_first_election_waits_for_all_members(space, first):
-    group = JoinedGroup(space)
+    group = JoinedGroup(space, down_after_ms=1000)
     a, b, c = group.members
     a.start()
     wait_missing(a, "1 of 3 sentinels have replied")
@@ -53,7 +53,7 @@ def test_the_first_election_waits_for_all_members(space, first):
 
 
 def test_an_operator_starts_a_group_whose_last_member_never_appears(space):
-    group = JoinedGroup(space)
+    group = JoinedGroup(space, down_after_ms=1000)
     a, b = (member.start() for member in group.members[:2])
     wait_missing(a, "2 of 3 nodes are ready, and the first election needs all")
     assert a.named() is None
@@ -65,7 +65,7 @@ def test_an_operator_starts_a_group_whose_last_member_never_appears(space):
 
 @long
 def test_a_majority_starts_a_cache(space):
-    group = JoinedGroup(space, cache=True)
+    group = JoinedGroup(space, cache=True, down_after_ms=1000)
     for member in group.members[:2]:
         member.start()
     group.write(group.wait_settled(), KEYS, replicas=1)
@@ -112,7 +112,7 @@ def test_all_members_restart_at_new_addresses(space, regenerate, strict):
 @long
 @pytest.mark.parametrize("strict", MODES)
 def test_one_volume_survives(space, strict):
-    group = JoinedGroup(space, dns=True, strict=strict)
+    group = JoinedGroup(space, dns=True, strict=strict, down_after_ms=1000)
     primary = group.start()
     group.write(primary, KEYS)
     survivor = others(group, primary)[0]
@@ -131,7 +131,7 @@ def test_one_volume_survives(space, strict):
 
 
 def test_the_sentinels_wait_for_a_primary_that_is_late(space):
-    group = JoinedGroup(space, dns=True)
+    group = JoinedGroup(space, dns=True, down_after_ms=1000)
     late = group.start()
     group.write(late, KEYS)
     early = others(group, late)
@@ -151,7 +151,7 @@ def test_the_sentinels_wait_for_a_primary_that_is_late(space):
 
 @long
 def test_the_last_primary_resumes_while_a_replica_is_absent(space):
-    group = JoinedGroup(space, dns=True)
+    group = JoinedGroup(space, dns=True, down_after_ms=1000)
     primary = group.start()
     group.write(primary, KEYS)
     replica = others(group, primary)[0]
@@ -180,7 +180,7 @@ def test_restarted_sentinels_leave_a_serving_primary_alone(space):
 
 @pytest.mark.parametrize("strict", LONG_STRICT)
 def test_a_group_grows_and_shrinks(space, strict):
-    group = JoinedGroup(space, dns=True, strict=strict)
+    group = JoinedGroup(space, dns=True, strict=strict, down_after_ms=1000)
     group.write(group.start(), KEYS)
     original = list(group.members)
     group.size = 5
@@ -197,7 +197,7 @@ def test_a_group_grows_and_shrinks(space, strict):
 
 
 def test_members_meet_through_a_load_balancer_while_dns_has_none_of_their_addresses(space):
-    group = JoinedGroup(space, dns=True)
+    group = JoinedGroup(space, dns=True, down_after_ms=1000)
     group.dns_works = False
     with contextlib.closing(Balancer(group)) as group.balancer:
         group.write(group.start(), KEYS)
@@ -212,7 +212,7 @@ def test_members_meet_through_a_load_balancer_while_dns_has_none_of_their_addres
 
 
 def test_a_dns_outage_stops_neither_a_failover_nor_a_member_with_its_files(space):
-    group = JoinedGroup(space, dns=True, regenerate=False)
+    group = JoinedGroup(space, dns=True, regenerate=False, down_after_ms=1000)
     old = group.start()
     group.write(old, KEYS)
     poll(lambda: (old.volume / "sentinel.conf").read_text().count("known-sentinel") == 2, 10, "the peers are saved")
@@ -236,7 +236,7 @@ def test_a_dns_outage_stops_neither_a_failover_nor_a_member_with_its_files(space
 @long
 @pytest.mark.parametrize("strict", MODES)
 def test_a_member_with_another_groups_volume_adopts_the_majoritys_id(space, strict):
-    group = JoinedGroup(space, strict=strict)
+    group = JoinedGroup(space, strict=strict, down_after_ms=1000)
     group.write(group.start(), ["earlier group"])
     stray = group.wait_primary()
     rest = others(group, stray)

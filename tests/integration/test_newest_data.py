@@ -77,7 +77,7 @@ NODES = 'save ""\nappendonly yes\nrepl-diskless-sync-delay 0\n'
 
 
 def test_the_first_host_that_is_up_after_a_power_cut_does_not_decide(space):
-    group = Group(space, node_conf=NODES)
+    group = Group(space, node_conf=NODES, down_after_ms=1000)
     primary, other, old = lose_power(group)
     waiting = fields(group)
     assert waiting["data-wait-for"] == f"127.0.0.1:{primary.port}" and waiting["data-wait-next"] == f"127.0.0.1:{old.port}"
@@ -94,7 +94,7 @@ def test_the_first_host_that_is_up_after_a_power_cut_does_not_decide(space):
 
 
 def test_an_operator_can_give_up_what_is_away(space):
-    group = Group(space, node_conf=NODES)
+    group = Group(space, node_conf=NODES, down_after_ms=1000)
     primary, _, old = lose_power(group)
     with group.sentinels[1].client() as client:
         client.execute_command("SENTINEL", "FAILOVER", group.name)
@@ -103,7 +103,7 @@ def test_an_operator_can_give_up_what_is_away(space):
 
 def test_a_redis_sentinel_wins_no_vote_while_newer_data_is_waited_for(space):
     """The only replica has lost its link, as after a change of passwords, and clients went on to write."""
-    group = Group(space, replicas=1, sentinels=2, node_conf=NODES)
+    group = Group(space, replicas=1, sentinels=2, node_conf=NODES, down_after_ms=1000)
     conf = (f"sentinel monitor {group.name} 127.0.0.1 {group.primary.port} 2\n"
             f"sentinel down-after-milliseconds {group.name} 1000\nsentinel failover-timeout {group.name} 5000\n")  # fmt: skip
     real = space.sentinel("real", conf, kind=REDIS)
@@ -127,7 +127,7 @@ def test_a_redis_sentinel_wins_no_vote_while_newer_data_is_waited_for(space):
 
 
 def test_a_replica_without_data_is_not_promoted(space):
-    group = Group(space, replicas=0, node_conf="appendonly yes\nrepl-diskless-sync yes\nrepl-diskless-sync-delay 60\n")
+    group = Group(space, replicas=0, node_conf="appendonly yes\nrepl-diskless-sync yes\nrepl-diskless-sync-delay 60\n", down_after_ms=1000)
     write(group.primary, "key")
     replica = space.node("replica", f"replicaof 127.0.0.1 {group.primary.port}\n")
     poll(lambda: fields(group)["num-slaves"] == "1", 20, "the replica is known")
@@ -142,7 +142,7 @@ def test_a_replica_without_data_is_not_promoted(space):
 
 def test_a_primary_made_by_hand_stays_the_primary(space):
     """Its data is older, and clients write there before the old primary returns."""
-    group = Group(space, node_conf=NODES)
+    group = Group(space, node_conf=NODES, down_after_ms=1000)
     primary, _, old = lose_power(group)
     with old.client() as client:
         client.execute_command("REPLICAOF", "NO", "ONE")

@@ -4,11 +4,11 @@ import shutil
 from collections.abc import Iterator
 
 import pytest
-from deployments import PREVIOUS
 from harness import Workspace, poll
 from machines import Machine
 from packages import machine_with_packages, needs_release_build
 from proxies import PlainClient, ScriptedSentinel
+from releases import V0_4, needs_0_4
 
 pytestmark = [pytest.mark.ours, pytest.mark.long, needs_release_build]
 
@@ -67,8 +67,8 @@ def test_a_downgrade_restarts_the_proxy(machine: Machine) -> None:
     expect_restart(machine, "/var/lib/dpkg/info/holdfast.postinst configure 999")
 
 
-@pytest.mark.skipif(not PREVIOUS, reason="HOLDFAST_PREVIOUS_BIN is not set")
+@needs_0_4
 def test_an_upgrade_from_0_4_0_restarts_the_proxy(machine: Machine) -> None:
-    shutil.copy(PREVIOUS / "holdfast-sentinel", machine.root / "root")
+    shutil.copy(V0_4 / "holdfast-sentinel", machine.root / "root")
     machine.run(f"install holdfast-sentinel /usr/bin; systemctl restart {UNIT}")
     expect_restart(machine, UPGRADE)

@@ -93,7 +93,7 @@ def text_of(page, selector):
 
 
 def test_the_page_follows_a_failover_within_a_second(space):
-    group = Group(space, name=NAME, http=True)
+    group = Group(space, name=NAME, http=True, down_after_ms=1000)
     sentinel = group.sentinels[0]
     with browser() as page:
         page.get(f"http://127.0.0.1:{sentinel.http_port}/")

@@ -11,6 +11,7 @@ from types import SimpleNamespace
 import pytest
 from harness import Server, free_port, patience, poll
 from proxies import PlainClient, start_proxy
+from settling import settled
 
 pytestmark = pytest.mark.ours
 
@@ -115,27 +116,19 @@ class Site:
     def wait_settled(self):
         """Returns the primary's pod once the replicas follow it, and every sentinel is logged in to all instances."""
 
-        def settled():
-            infos = [pod.node.info("replication") for pod in self.pods]
-            primaries = [(pod, info) for pod, info in zip(self.pods, infos) if info.get("master_link_status") != "up"]
-            if len(primaries) != 1 or primaries[0][1]["role_state"] != "primary":
-                return None
-            primary, info = primaries[0]
-            if self.strict and info.get("strict_voters") != 3:
-                return None
+        def logged_in():
+            primary = next((pod for pod in self.pods if pod.node.info("replication")["role_state"] == "primary"), None)
+            nodes, sentinels = [pod.node for pod in self.pods], [pod.sentinel for pod in self.pods]
+            if not (verdict := primary and settled(nodes, primary.node, sentinels, NAME, strict=self.strict)):
+                return verdict
             for pod in self.pods:
-                if pod.ask("SENTINEL GET-MASTER-ADDR-BY-NAME", NAME) != primary.node.address:
-                    return None
-                others = pod.ask("SENTINEL SLAVES", NAME) + pod.ask("SENTINEL SENTINELS", NAME)
-                if len(others) != 4 or any(other["is_sdown"] or other["is_disconnected"] for other in others):
-                    return None
                 with pod.node.client() as node, pod.sentinel.client() as sentinel:
                     names = [client["name"] for client in node.client_list() + sentinel.client_list()]
                 if sum("-cmd" in name for name in names) < 5:  # only a link that is logged in can set its name
                     return None
             return primary
 
-        return poll(settled, 60, "the group has settled", 0.1)
+        return poll(logged_in, 60, "the group has settled", 0.1)
 
     def epochs(self):
         return {pod.ask("SENTINEL MASTER", NAME)["config-epoch"] for pod in self.pods}

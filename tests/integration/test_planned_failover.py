@@ -36,20 +36,6 @@ def wait_in_step(group, primary):
     poll(in_step, 60, "all replicas follow the new primary", 0.05)
 
 
-def wait_sentinels_settled(group):
-    """Each sentinel sees both replicas in step: the next failover may be ordered of any."""
-    def settled():
-        for sentinel in group.sentinels:
-            with sentinel.client() as client:
-                if client.sentinel_master(group.name)["flags"] != "master":
-                    return False
-                if any(r["flags"] != "slave" or r["master-link-status"] != "ok" for r in client.sentinel_slaves(group.name)):
-                    return False
-        return True
-
-    poll(settled, 60, "the sentinels see the group as it is", 0.05)
-
-
 def measure(sentinel_kind, node_kind, rounds, words=()):
     """(standstills in ms, acknowledged, lost)"""
     choose = random.Random(7)
@@ -68,7 +54,8 @@ def measure(sentinel_kind, node_kind, rounds, words=()):
                 wait_in_step(group, primary)
                 poll(lambda: load.count() >= before + 1000, 30, "the writers go on")
                 standstills.append(load.take_outage() * 1000)
-                wait_sentinels_settled(group)
+                group.primary = primary
+                group.wait_settled(60)
         finally:
             load.stop()
         acknowledged, lost = load.count(), load.missing(primary)

@@ -201,9 +201,9 @@ def test_a_replica_that_is_gone_is_waited_for_in_vain(space):
 
 
 def test_a_late_replica_is_promoted_over_a_primary_that_no_client_has_written_to(space) -> None:
-    members = Group(space, replicas=1, sentinels=1, node_conf=DUMPS + "primary-recovery-timeout 500\n")
+    members = Group(space, replicas=1, sentinels=1, node_conf=DUMPS + "primary-recovery-timeout 500\n", down_after_ms=1000)
     primary, replica = members.nodes
-    poll(lambda: all(node.info("replication")["group_id"] for node in members.nodes), 20, "the group has an ID")
+    members.wait_settled(identified=True)
     write(primary, "old", 10, 1)
     primary.cli("SET", "session", "value", "PX", 2000)
     primary.cli("SAVE")

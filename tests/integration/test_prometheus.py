@@ -16,7 +16,7 @@ pytestmark = pytest.mark.ours
 
 @pytest.fixture
 def group(space):
-    return Group(space, http=True)
+    return Group(space, http=True, down_after_ms=1000)
 
 
 def families(text):

@@ -12,11 +12,10 @@ from certificates import Certificates
 from harness import Group, free_port, patience, poll
 from proxies import PlainClient, proxy_metrics, start_proxy
 from proxy_site import NO_FILES, PASSWORD, Site
+from releases import PREVIOUS, V0_4, needs_previous, with_0_4
+from settling import Verdict
 
 pytestmark = pytest.mark.ours
-
-PREVIOUS = os.environ.get("HOLDFAST_PREVIOUS_BIN")
-needs_previous = pytest.mark.skipif(not PREVIOUS, reason="HOLDFAST_PREVIOUS_BIN is not set")
 
 
 @pytest.fixture
@@ -52,15 +51,17 @@ QUEUES = [  # The commands that wait for a job, add one, and take it without wai
 def has_unread_input(node, peer):
     ends = [f"0100007F:{port:04X}" for port in (node.port, int(peer.rsplit(":", 1)[1]))]
     rows = (line.split() for line in pathlib.Path("/proc/net/tcp").read_text().splitlines())
-    return any(row[1:3] == ends and int(row[4].split(":")[1], 16) > 0 for row in rows)
+    sockets = [row[1:5] for row in rows if sorted(row[1:3]) == sorted(ends)]
+    unread = any(local == ends[0] and int(queues.split(":")[1], 16) > 0 for local, _, _, queues in sockets)
+    return Verdict(None if unread else f"the link's sockets, with their states and queues, are {sockets}")
 
 
-@pytest.mark.parametrize("threads, tls, previous", [(4, False, False), (4, True, False), (1, False, False),
-                                                    pytest.param(4, False, True, marks=needs_previous)])
-def test_a_job_goes_only_to_a_worker_that_is_still_there(space, tmp_path, threads, tls, previous):
+@pytest.mark.parametrize("threads, tls, release", [(4, False, None), (4, True, None), (1, False, None), with_0_4(4, False, V0_4, id="0.4.0"),
+                                                   pytest.param(4, False, PREVIOUS, id="previous", marks=needs_previous)])
+def test_a_job_goes_only_to_a_worker_that_is_still_there(space, tmp_path, threads, tls, release):
     space.certificates = Certificates(tmp_path) if tls else None
     group = Group(space, replicas=0, sentinels=1, down_after_ms=60_000, node_conf=f"{NO_FILES}io-threads {threads}\n")
-    node, proxy = group.primary, start_proxy(space, group, program=previous and pathlib.Path(PREVIOUS) / "holdfast-sentinel")
+    node, proxy = group.primary, start_proxy(space, group, program=release and release / "holdfast-sentinel")
     for number, (commands, fate) in enumerate((commands, fate) for fate in ("close", "reset", "stay") for commands in QUEUES):
         wait, push, take = (command.format(q=number) for command in commands)
         with connect(node) as producer, connect(proxy) as worker:
@@ -74,7 +75,7 @@ def test_a_job_goes_only_to_a_worker_that_is_still_there(space, tmp_path, thread
             if fate == "reset":
                 worker.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             worker.send("PING") if fate == "stay" else worker.close()
-            poll(lambda: has_unread_input(node, link), 30, "the proxy has passed that on")
+            poll(lambda: has_unread_input(node, link), 30, f"the proxy has passed that on ({wait}, {fate})")
             node.resume()
             producer.read()
             assert "job" in str(worker.read() if fate == "stay" else producer(take)), (wait, fate)

@@ -14,7 +14,7 @@ PAGE = "docs/operating/proxy.md"
 
 def test_a_client_of_the_installed_proxy_survives_a_crash():
     with Machines("app") as (machine,), machine, Workspace() as space:
-        group = Group(space, name="mymaster", strict=True)
+        group = Group(space, name="mymaster", strict=True, down_after_ms=1000)
         follow(PAGE, [machine], values={"10.0.0.1 10.0.0.2 10.0.0.3": "127.0.0.1", "26379": str(group.sentinels[0].port)})
         client = Bare(6379)
         assert client.call("INCR", "counter") == (":", b"1")

@@ -3,12 +3,12 @@
 import re
 
 import pytest
-from deployments import PREVIOUS
 from failing_group import FailingGroup
 from harness import poll
 from planned_changes import PROMOTIONS, clean_restart, failover_command, restart_replica, unreachable
 from proxies import PlainClient, start_proxy
 from proxy_site import Site
+from releases import V0_4, needs_0_4
 from tiers import long
 
 pytestmark = pytest.mark.ours
@@ -185,11 +185,11 @@ def test_a_successor_without_the_option_disconnects_the_listener(space, request)
     site.expect_disconnect(listener, "state")
 
 
-@pytest.mark.skipif(not PREVIOUS, reason="HOLDFAST_PREVIOUS_BIN is not set")
+@needs_0_4
 @pytest.mark.parametrize("enabled", [True, False])
-def test_a_successor_of_the_previous_release_disconnects_only_listeners(space, request, enabled):
+def test_a_successor_of_0_4_0_disconnects_only_listeners(space, request, enabled):
     site = Site(space, request, replicas=0)
-    site.add_replica(PREVIOUS / "holdfast-node")
+    site.add_replica(V0_4 / "holdfast-node")
     listener = site.client(*[ENABLE] * enabled, "SUBSCRIBE quiet", "PSUBSCRIBE __key*")
     site.cutter.deaf = True
     expire(site, "key")

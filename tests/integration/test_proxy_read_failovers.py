@@ -21,7 +21,7 @@ class RecommendedGroup(JoinedGroup):
 
 @pytest.fixture
 def site(space):
-    group, port = RecommendedGroup(space, strict=True), free_port()
+    group, port = RecommendedGroup(space, strict=True, down_after_ms=1000), free_port()
     group.start()
     sentinels = types.SimpleNamespace(name=NAME, sentinels=[member.sentinel for member in group.members])
     proxy = start_proxy(space, sentinels, f"proxy-read-port {port}\nproxy-hold-time 120000\n")

@@ -12,10 +12,10 @@ import urllib.request
 import pytest
 import redis
 from certificates import Certificates
-from deployments import PREVIOUS
 from harness import HOLDFAST, REDIS, ROOT, Group, free_port, patience, poll
 from proxies import LinkCutter, PlainClient, proxy_metrics, start_proxy
 from read_site import NODE_CONF, ReadSite, port_of, wait_states
+from releases import V0_4, with_0_4
 
 pytestmark = pytest.mark.ours
 
@@ -88,9 +88,9 @@ def test_no_write_is_accepted(make_site, role):
     assert node.info()["rdb_changes_since_last_save"] == changes
 
 
-@pytest.mark.parametrize("previous", [False, pytest.param(True, marks=pytest.mark.skipif(not PREVIOUS, reason="needs HOLDFAST_PREVIOUS_BIN"))])
-def test_nodes_that_cannot_refuse_writes_are_not_used(make_site, previous):
-    site = make_site(replicas=0, **{"argv0": PREVIOUS / "holdfast-node"} if previous else {"kind": REDIS})
+@pytest.mark.parametrize("server", ["redis", with_0_4("0.4.0")])
+def test_nodes_that_cannot_refuse_writes_are_not_used(make_site, server):
+    site = make_site(replicas=0, **{"argv0": V0_4 / "holdfast-node"} if server == "0.4.0" else {"kind": REDIS})
     assert site.client()("SET k x").startswith("ERR No node of this group can make a connection read-only")
     site.add_replica()
     wait_states(site.proxy, in_sync=1, unsupported=1)

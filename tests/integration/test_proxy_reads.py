@@ -93,7 +93,7 @@ def test_writes_do_not_wait_and_reads_keep_their_replies_in_a_crash(make_site, s
 
 def test_transactions_keep_their_snapshots_while_a_strict_primary_crashes(space, tmp_path):
     space.certificates = Certificates(tmp_path)
-    group = Group(space, strict=True, node_conf=NO_FILES + USERS + "io-threads 2\nmaxmemory 100mb\n")
+    group = Group(space, strict=True, node_conf=NO_FILES + USERS + "io-threads 2\nmaxmemory 100mb\n", down_after_ms=1000)
     proxy = start_proxy(space, group, "proxy-hold-time 120000\n")
     lengths, done = [], threading.Event()
 

@@ -8,10 +8,10 @@ import time
 
 import pytest
 from certificates import Certificates
-from deployments import PREVIOUS
 from harness import Group, Server, Workspace, poll, sanitized
 from proxies import PlainClient, proxy_metrics, start_proxy
 from proxy_site import PASSWORD, Site
+from releases import RELEASES, V0_4, needs_0_4
 
 pytestmark = pytest.mark.ours
 
@@ -21,7 +21,6 @@ SOON_BUSY = "busy-reply-threshold 1\n"
 REPLACED = "The primary was replaced while it was executing this command."
 QUARANTINED = "an identical one may have caused a failover"
 NAMED = r"The primary has spent \d+ ms on a request from 127\.0\.0\.1"
-needs_previous = pytest.mark.skipif(not PREVIOUS, reason="HOLDFAST_PREVIOUS_BIN is not set")
 
 
 @pytest.fixture
@@ -190,12 +189,12 @@ def test_sentinels_replace_a_stuck_primary_with_tls_threads_and_users(space: Wor
     group.primary.kill()
 
 
-# --- The previous release.
+# --- Earlier releases.
 
-@needs_previous
-def test_a_successor_of_the_previous_release_disconnects_only_the_guilty_client(space: Workspace, request: pytest.FixtureRequest) -> None:
+@needs_0_4
+def test_a_successor_of_0_4_0_disconnects_only_the_guilty_client(space: Workspace, request: pytest.FixtureRequest) -> None:
     site = watched(Site(space, request, replicas=0, proxy_conf="proxy-hold-time 24000\n"))
-    site.add_replica(pathlib.Path(PREVIOUS) / "holdfast-node")
+    site.add_replica(V0_4 / "holdfast-node")
     guilty, bystander = site.client(), site.client("INCR n")
     site.wait_replicated()
     guilty.send(ENDLESS)
@@ -206,9 +205,9 @@ def test_a_successor_of_the_previous_release_disconnects_only_the_guilty_client(
     assert bystander.read() == 2
 
 
-@needs_previous
-def test_a_proxy_of_the_previous_release_resumes_its_clients(space: Workspace, site: Site) -> None:
-    site.proxy = start_proxy(space, site.sentinel, name="previous", program=pathlib.Path(PREVIOUS) / "holdfast-sentinel")
+@pytest.mark.parametrize("release", RELEASES)
+def test_a_proxy_of_an_earlier_release_resumes_its_clients(space: Workspace, site: Site, release: pathlib.Path) -> None:
+    site.proxy = start_proxy(space, site.sentinel, name="previous", program=release / "holdfast-sentinel")
     client = site.client()
     site.execute_unanswered(client, "INCR n")
     site.crash()

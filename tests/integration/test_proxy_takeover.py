@@ -11,12 +11,12 @@ import sys
 import hosts
 import pytest
 from certificates import Certificates
-from deployments import PREVIOUS
 from harness import REDIS, Group, Workspace, free_port, patience, poll, redis_cli
 from no_retry_clients import DATABASE, Clients
 from proxies import PlainClient, encode, proxy_metrics, start_proxy
 from proxy_reloads import PROGRAM, Multiplexer, append_config, reload, short_connections, try_reload, wait_gone
 from proxy_site import PASSWORD, Site
+from releases import V0_4, needs_0_4
 from tiers import cases
 
 pytestmark = pytest.mark.ours
@@ -199,10 +199,9 @@ def test_the_old_process_continues_if_the_new_one_fails(space: Workspace, site: 
     assert client("EXEC") == [1, 2]
 
 
-@pytest.mark.ci
-@pytest.mark.skipif(not PREVIOUS, reason="HOLDFAST_PREVIOUS_BIN is not set")
+@needs_0_4
 def test_a_reload_from_or_to_0_4_0_fails_without_harm(space: Workspace, site: Site) -> None:
-    path, programs = space.folder / "holdfast-sentinel", [PROGRAM, PREVIOUS / "holdfast-sentinel"]
+    path, programs = space.folder / "holdfast-sentinel", [PROGRAM, V0_4 / "holdfast-sentinel"]
     path.symlink_to(PROGRAM)
     for number, replacement in enumerate(reversed(programs)):
         site.proxy = start_proxy(space, site.sentinel, "proxy-share-port yes\nhttp-port 0\n", name=f"proxy{number}", program=path)

@@ -1,17 +1,16 @@
 """A replica that cannot apply JSON and Bloom filter commands never loses them unnoticed.
 
-HOLDFAST_PREVIOUS_BIN names a directory with the programs of version 0.4.0.
+HOLDFAST_0_4_BIN names a directory with the programs of version 0.4.0.
 """
 
 import pytest
 import redis
 
-from deployments import PREVIOUS
 from harness import REDIS, Group, Workspace, poll, rewrites_done
+from releases import V0_4, needs_0_4
 
 pytestmark = pytest.mark.ours
-needs_previous = pytest.mark.skipif(not PREVIOUS, reason="HOLDFAST_PREVIOUS_BIN is not set")
-OLD = PREVIOUS and PREVIOUS / "holdfast-node"
+OLD = V0_4 and V0_4 / "holdfast-node"
 CONF = 'save ""\nrepl-diskless-sync-delay 0\n'
 WRITES = {"json": ("JSON.SET", "key", "$", "[1]"), "bloom": ("BF.ADD", "key", "item")}
 REFUSED_SYNC = "Upgrade the replica, or delete those keys"
@@ -48,7 +47,7 @@ def test_info_names_the_modules_that_the_keys_require(space):
         assert client.info("replication")["repl_required_modules"] == required, command[:30]
 
 
-@needs_previous
+@needs_0_4
 @pytest.mark.parametrize("write", WRITES.values(), ids=WRITES)
 def test_writes_are_refused_while_an_old_replica_is_connected(space, write):
     primary = space.node("primary", CONF)
@@ -69,7 +68,7 @@ def test_writes_are_refused_while_an_old_replica_is_connected(space, write):
     assert old.info()["repl_unapplied_commands"] == 0
 
 
-@needs_previous
+@needs_0_4
 def test_the_first_key_waits_for_an_old_node_that_may_return(space):
     old = space.node("old", CONF, argv0=OLD)
     node = replica_of(space, old, "node")
@@ -81,7 +80,7 @@ def test_the_first_key_waits_for_an_old_node_that_may_return(space):
     assert not is_refused(client, old)
 
 
-@needs_previous
+@needs_0_4
 def test_an_old_connection_that_outlasts_the_upgrade_does_not_delay_the_first_key(space: Workspace) -> None:
     primary = space.node("primary", CONF)
     old = replica_of(space, primary, "old", argv0=OLD)
@@ -91,7 +90,7 @@ def test_an_old_connection_that_outlasts_the_upgrade_does_not_delay_the_first_ke
     poll(lambda: not is_refused(primary.client(), old), 10, "the primary accepts the write")
 
 
-@needs_previous
+@needs_0_4
 def test_a_locked_out_replica_does_not_keep_the_only_key_from_being_replaced(space: Workspace) -> None:
     primary = space.node("primary", CONF)
     client = primary.client()
@@ -100,7 +99,7 @@ def test_a_locked_out_replica_does_not_keep_the_only_key_from_being_replaced(spa
     assert client.pipeline().delete("key").execute_command(*WRITES["json"]).execute() == [1, "OK"]
 
 
-@needs_previous
+@needs_0_4
 @pytest.mark.parametrize("remedy", ["upgrade", "delete"])
 def test_an_old_replica_of_a_replica_stops_before_the_command(space, remedy):
     primary = space.node("primary", CONF)
@@ -121,10 +120,10 @@ def test_an_old_replica_of_a_replica_stops_before_the_command(space, remedy):
     assert middle.info()["sync_full"] == (1 if remedy == "upgrade" else 2)
 
 
-@needs_previous
+@needs_0_4
 def test_an_old_voter_keeps_its_vote_and_no_acknowledged_write_is_lost(space):
     conf = "appendonly yes\nstrict-mode yes\n"
-    group = Group(space, strict=True, node_conf=CONF + conf)
+    group = Group(space, strict=True, node_conf=CONF + conf, down_after_ms=1000)
     old = replica_of(space, group.primary, "old", conf + "replica-priority 1\n", argv0=OLD)
     poll(lambda: group.primary.info()["strict_voters"] == 4, 20, "the old replica votes")
     voter, client = old.info()["strict_copy"], group.primary.client()
@@ -145,7 +144,7 @@ def test_an_old_voter_keeps_its_vote_and_no_acknowledged_write_is_lost(space):
 
 @pytest.mark.parametrize("deleted", [False, True])
 def test_sentinels_pass_over_redis_without_the_modules(space, deleted):
-    group = Group(space, replicas=1, sentinels=1)
+    group = Group(space, replicas=1, sentinels=1, down_after_ms=1000)
     other = replica_of(space, group.primary, "redis", "replica-priority 1\n", kind=REDIS)
     group.nodes.append(other)
     group.wait_settled()
@@ -206,7 +205,7 @@ def test_a_crashed_primary_recovers_from_the_replica_that_has_the_types(space: W
     assert poll(lambda: client.execute_command("JSON.GET", "key"), 10, "the key is recovered") == "[1]"
 
 
-@needs_previous
+@needs_0_4
 @pytest.mark.parametrize("files", ["save 3600 1", "appendonly yes"])
 @pytest.mark.parametrize("write, module", [(WRITES["json"], "ReJSON-RL"), (WRITES["bloom"], "MBbloom--")], ids=WRITES)
 def test_a_rollback_is_refused_until_the_keys_are_deleted(space, write, module, files):

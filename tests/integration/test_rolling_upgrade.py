@@ -1,24 +1,22 @@
-"""A rolling upgrade from the previous release, its rollback and a second upgrade, while clients write.
-
-HOLDFAST_PREVIOUS_BIN names a directory with that release's programs. `tests/run --ci` builds them.
-"""
+"""A rolling upgrade from the previous release, its rollback and a second upgrade, while clients write."""
 
 import contextlib
 
 import pytest
 
 import tiers
-from deployments import PREVIOUS, Setup
+from deployments import Setup
 from event_run import happen
 from harness import BIN
 from hosts import available
 from ledger import Ledger
 from operational_events.neighbors import switch_programs
+from releases import PREVIOUS, needs_previous
 
 pytestmark = [
     pytest.mark.ours,
     pytest.mark.skipif(available() is not None, reason=str(available())),
-    pytest.mark.skipif(not PREVIOUS, reason="HOLDFAST_PREVIOUS_BIN is not set"),
+    needs_previous,
 ]
 SETUPS = ["plain-aof", "plain-rdb", "plain-cache", "strict-aof", "strict-cache", "plain-joined-aof", "strict-joined-aof",
           "cluster-aof", "cluster-rdb", "cluster-cache"]

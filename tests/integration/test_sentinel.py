@@ -11,6 +11,7 @@ import time
 import pytest
 
 from harness import HOLDFAST, REDIS, SLOW, Failure, Group, Workspace, failover_timeout, free_port, poll, redis_cli, time_limit
+from settling import settled
 
 NAME = "mymaster"
 
@@ -74,18 +75,7 @@ class Deployment:
         self.wait_settled()
 
     def wait_settled(self):
-        def knows_all(sentinel):
-            with sentinel.client() as client:
-                state = client.sentinel_master(NAME)
-                around = client.sentinel_slaves(NAME) + client.sentinel_sentinels(NAME)
-                return (
-                    state["num-slaves"] == len(self.nodes) - 1
-                    and state["num-other-sentinels"] == len(self.sentinels) - 1
-                    and not any(x["is_sdown"] or x["is_disconnected"] for x in [state, *around])
-                    and all(x["master-link-status"] == "ok" for x in around if "master-link-status" in x)
-                )
-
-        poll(lambda: all(knows_all(s) for s in self.sentinels), 40, "every sentinel knows the whole group")
+        poll(lambda: settled(self.nodes, self.primary, self.sentinels, NAME), 40, "the group has settled", 0.05)
 
     def address(self, sentinel):
         with sentinel.client() as client:
@@ -316,13 +306,13 @@ def test_passwords_are_used_and_never_shown(space):
         sentinel.password = "outer"
         sentinel.wait_ready()
 
-    def settled():
+    def acquainted():
         return all(
             sentinel_state(s)["num-slaves"] == 1 and sentinel_state(s)["num-other-sentinels"] == 1
             and not sentinel_state(s)["is_sdown"] for s in sentinels
         )
 
-    poll(settled, 20, "the sentinels log in everywhere")
+    poll(acquainted, 20, "the sentinels log in everywhere")
     assert "NOAUTH" in redis_cli(sentinels[0].port, "SENTINEL", "MASTERS")
     assert sentinels[0].cli("SENTINEL", "SET", NAME, "auth-pass", "s3cret").strip() == "OK"
     node.kill()
@@ -339,12 +329,12 @@ def test_nodes_with_renamed_commands_are_failed_over(space):
     conf += "".join(f"sentinel rename-command {NAME} {old} {new}\n" for old, new in renamed.items())
     sentinels = [space.sentinel(f"sentinel{i}", conf) for i in (1, 2)]
 
-    def settled():
+    def acquainted():
         return all(
             (state := sentinel_state(s))["num-slaves"] == 1 and state["num-other-sentinels"] == 1 for s in sentinels
         ) and replica.info("replication")["master_link_status"] == "up"
 
-    poll(settled, 20, "the sentinels find each other by renamed commands")
+    poll(acquainted, 20, "the sentinels find each other by renamed commands")
     primary.kill()
     poll(lambda: replica.info("replication")["role"] == "master", 20, "the replica is promoted")
     assert f"sentinel rename-command {NAME} SLAVEOF follow-x" in (sentinels[0].folder / "sentinel1.conf").read_text()
@@ -354,7 +344,7 @@ def test_nodes_with_renamed_commands_are_failed_over(space):
 def test_nodes_without_config_and_client_are_failed_over(space, kind):
     """Names that nobody was told: the node refuses the whole transaction that has them in it."""
     node_conf = 'save ""\nrepl-diskless-sync-delay 0\nrename-command CONFIG ""\nrename-command CLIENT ""\n'
-    group = Group(space, replicas=2, node_conf=node_conf, node_kind=kind, name=NAME)
+    group = Group(space, replicas=2, node_conf=node_conf, node_kind=kind, name=NAME, down_after_ms=1000)
     old = group.primary
     old.kill()
     new = group.wait_new_primary(old)

@@ -34,6 +34,7 @@ def restart(space, sentinel):
 
 
 @pytest.mark.parametrize("peers", [HOLDFAST, REDIS])
+@pytest.mark.timing
 def test_its_first_answer_is_what_the_others_know(space, peers):
     group = Group(space, down_after_ms=500, sentinels=1)
     monitor = f"sentinel monitor {group.name} 127.0.0.1 {group.primary.port} 2\n"

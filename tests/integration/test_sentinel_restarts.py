@@ -127,7 +127,7 @@ def check_recovery(group, nodes, old):
 
 
 def start_group(space):
-    return Group(space, extra="sentinel failover-timeout myprimary 2000\n")
+    return Group(space, extra="sentinel failover-timeout myprimary 2000\n", down_after_ms=1000)
 
 
 def restart(space, group, killed, pause):

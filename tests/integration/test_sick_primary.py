@@ -80,6 +80,7 @@ def wait_obstacle(group: Group, *texts: str) -> None:
 
 
 @pytest.mark.parametrize("strict", [False, long(True)])
+@pytest.mark.timing
 def test_a_slow_disk_causes_a_handover_that_the_history_explains(space: Workspace, strict: bool) -> None:
     with SickDisks(space) as disks:
         group = durable_group(space, strict)
@@ -148,7 +149,7 @@ def test_a_successor_whose_disk_hangs_unnoticed_is_replaced_in_turn(space: Works
     with SickDisks(space) as disks:
         # A strict voter with `appendfsync always` cannot be fenced without its disk.
         conf = DURABLE + ("appendfsync everysec\n" if strict else "")
-        group = Group(space, node_conf=conf, strict=strict, extra="sentinel fast-down myprimary yes\n")
+        group = Group(space, node_conf=conf, strict=strict, extra="sentinel fast-down myprimary yes\n", down_after_ms=1000)
         hung, healthy = group.nodes[1:]
         with hung.client() as client:
             client.config_set("replica-priority", 1)

@@ -9,9 +9,10 @@ import tarfile
 import pytest
 
 import tiers
-from deployments import PREVIOUS, Refused
+from deployments import Refused
 from harness import REDIS_SERVER, Server, Workspace, poll
 from newer_servers import newer_server
+from releases import V0_4, needs_0_4, with_0_4
 from site_files import FORMATS, assert_merged, wait_snapshot, write_apart, write_shared
 from site_state import term_ends
 from sites import AOF, CACHE, NODE, RDB, Site, Sites, call, pipeline
@@ -41,8 +42,8 @@ def unpack(space: Workspace, archive: pathlib.Path, form: str) -> None:
 
 
 def other_server(name: str) -> object:
-    if name == "previous":
-        return PREVIOUS / "holdfast-node" if PREVIOUS else pytest.skip("HOLDFAST_PREVIOUS_BIN is not set")
+    if name == "0.4.0":
+        return V0_4 / "holdfast-node"
     return REDIS_SERVER if name == "redis" else newer_server(name)
 
 
@@ -137,9 +138,9 @@ def test_an_expired_key_survives_a_restart_until_it_is_extended(space: Workspace
         poll(lambda: paris("GET", "counter") == "10", 30, "the extension revives the key")
 
 
-@pytest.mark.long
+@needs_0_4
 def test_an_upgraded_replica_gets_the_site_state_by_a_full_sync(space: Workspace) -> None:
-    program = other_server("previous")
+    program = other_server("0.4.0")
     with Sites(space) as sites:
         paris, _ = sites.start()
         conf = NODE + RDB + f"replicaof 127.0.0.1 {paris.primary.port}\n"
@@ -236,7 +237,8 @@ def test_malformed_metadata_stops_the_load(space: Workspace, form: str, file: st
 
 
 @pytest.mark.parametrize("server, form", [(server, form) if form == "aof" and server != "redis" else tiers.long(server, form)
-                                          for server in ("previous", "redis", "redis=8.8.0", "valkey=9.1.0") for form in FORMATS])
+                                          for server in ("redis", "redis=8.8.0", "valkey=9.1.0") for form in FORMATS]
+                         + [with_0_4("0.4.0", form) for form in FORMATS])
 def test_another_server_loads_the_files_and_its_writes_end_the_site_state(space: Workspace, server: str, form: str) -> None:
     program = other_server(server)
     with Sites(space, FORMATS[form]) as sites:
@@ -256,9 +258,10 @@ def test_another_server_loads_the_files_and_its_writes_end_the_site_state(space:
             assert state_of(paris.start_node()) == ("", 0)
 
 
-@pytest.mark.parametrize("form", tiers.cases(FORMATS, fast=["aof"]))
+@needs_0_4
+@pytest.mark.parametrize("form", FORMATS)
 def test_a_retired_site_that_was_rolled_back_is_diverged(space: Workspace, form: str) -> None:
-    program = other_server("previous")
+    program = other_server("0.4.0")
     with Sites(space, FORMATS[form]) as sites:
         paris, virginia = start_with_shared_data(sites)
         with sites.load(paris) as load:

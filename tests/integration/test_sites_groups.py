@@ -1,13 +1,12 @@
 """Sites that are groups: failovers, restarts, site syncs and replicas that must not take over."""
 
-import os
-import pathlib
 
 import pytest
 
 import tiers
 from harness import REDIS, Server, Workspace, poll
 from proxies import PlainClient
+from releases import V0_4, with_0_4
 from sites import AOF, Site, Sites, call, pipeline
 
 pytestmark = pytest.mark.ours
@@ -321,12 +320,9 @@ def test_founding_waits_for_a_promotable_replica_without_the_name(space: Workspa
         assert primary.info("stats")["sync_full"] == 1
 
 
-@pytest.mark.parametrize("source", ["redis", "previous"])
+@pytest.mark.parametrize("source", ["redis", with_0_4("0.4.0")])
 def test_other_primaries_ignore_a_replicas_site_name(space: Workspace, source: str) -> None:
-    previous = os.environ.get("HOLDFAST_PREVIOUS_BIN")
-    if source == "previous" and not previous:
-        tiers.missing_peer("HOLDFAST_PREVIOUS_BIN is not set")
-    program = REDIS if source == "redis" else str(pathlib.Path(previous) / "holdfast-node")
+    program = REDIS if source == "redis" else str(V0_4 / "holdfast-node")
     primary = space.node("primary", "repl-diskless-sync-delay 0\n", kind=program)
     replica = space.node("replica", f"site-name paris\nreplica-priority 0\nreplicaof 127.0.0.1 {primary.port}\n")
     for name in ("lyon", ""):

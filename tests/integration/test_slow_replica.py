@@ -103,6 +103,7 @@ def wait_equal(primary, replica, seconds=60):
     assert digests[0] == digests[1]
 
 
+@pytest.mark.timing
 def test_a_replica_slower_than_the_writes_does_not_start_over(space):
     """The loop itself, with the limit that everybody has: 256 MB, or 64 MB for a minute."""
     primary = space.node("primary", PRIMARY)
@@ -127,6 +128,7 @@ def test_a_replica_slower_than_the_writes_does_not_start_over(space):
 
 
 @pytest.mark.ours
+@pytest.mark.timing
 def test_a_replica_that_stands_still_in_turns_does_not_start_over(space):
     primary = space.node("primary", PRIMARY + LIMIT)
     with slow_line(primary) as link, primary.client() as client:

@@ -31,7 +31,7 @@ def status(space, *options, **environment):
 
 
 def test_a_group_before_during_and_after_a_failover(space):
-    group = Group(space)
+    group = Group(space, down_after_ms=1000)
     port = group.sentinels[0].port
     code, text = status(space, port)
     assert code == 0 and "\x1b" not in text

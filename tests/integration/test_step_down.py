@@ -141,7 +141,7 @@ def test_can_be_switched_off(space):
 @pytest.mark.parametrize("kind", [HOLDFAST, REDIS])
 def test_steps_down_when_it_goes_on(space, kind):
     """A primary that stood still during its failover. Redis's sentinels alone let it take writes for some ten seconds."""
-    group = Group(space, kind=kind, node_kind=HOLDFAST, name="mymaster")
+    group = Group(space, kind=kind, node_kind=HOLDFAST, name="mymaster", down_after_ms=1000)
     old = group.primary
     poll(lambda: replication(old)["connected_slaves"] == 2, 10, "both replicas")
     with old.client() as client:

@@ -175,9 +175,9 @@ def test_a_node_that_cannot_save_hands_over_all_the_same(space):
 
 @pytest.mark.parametrize("strict", [False, pytest.param(True, marks=pytest.mark.long)])
 def test_it_stays_the_primary_while_failovers_are_paused(space: Workspace, strict: bool) -> None:
-    group = Group(space, strict=strict, node_conf=AOF + "shutdown-handover-timeout 600\n")
+    group = Group(space, strict=strict, node_conf=AOF + "shutdown-handover-timeout 600\n", down_after_ms=1000)
     old = group.primary
-    poll(lambda: old.info("replication")["group_id"], 20, "the group has an ID")
+    group.wait_settled(identified=True)
     for sentinel in group.sentinels:
         sentinel.cli("SENTINEL", "SET", group.name, "quorum", 99)
     old.stop()
@@ -189,9 +189,9 @@ def test_it_stays_the_primary_while_failovers_are_paused(space: Workspace, stric
 
 @pytest.mark.parametrize("late_sentinels", [False, pytest.param(True, marks=pytest.mark.long)])
 def test_handovers_do_not_undo_a_restore(space: Workspace, late_sentinels: bool) -> None:
-    group = Group(space, node_conf=RDB)
+    group = Group(space, node_conf=RDB, down_after_ms=1000)
     old = group.primary
-    poll(lambda: all(node.info("replication")["group_id"] for node in group.nodes), 20, "the group has an ID")
+    group.wait_settled(identified=True)
     back_up_and_spoil(old)
     wait_data(group.nodes, MISTAKE)
     old.stop()

@@ -1,7 +1,6 @@
 """Streams between Holdfast, Redis 8.8 and Valkey 9.1: producer state, released entries and trimming with references."""
 
 import os
-import pathlib
 import random
 import shutil
 
@@ -10,12 +9,12 @@ import pytest
 from differential import Bare
 from harness import HOLDFAST, poll
 from newer_servers import newer_server
+from releases import RELEASES
 
 pytestmark = pytest.mark.ours
 
 CONF = 'save ""\nrepl-diskless-sync-delay 0\nstream-node-max-entries 4\n'
 RETRY = ("XADD", "s", "IDMP", "shop", "order", "*", "f", "v")
-PREVIOUS = os.environ.get("HOLDFAST_PREVIOUS_BIN")
 
 
 def replica_of(space, primary, name="replica", **program):
@@ -32,9 +31,9 @@ def fill(client):
     return client.call(*RETRY)
 
 
-@pytest.mark.parametrize("previous", [False, pytest.param(True, marks=pytest.mark.skipif(not PREVIOUS, reason="needs HOLDFAST_PREVIOUS_BIN"))])
-def test_a_full_sync_carries_producer_state(space, previous):
-    program = {"argv0": str(pathlib.Path(PREVIOUS).resolve() / "holdfast-node")} if previous else {}
+@pytest.mark.parametrize("release", [pytest.param(None, id="current"), *RELEASES])
+def test_a_full_sync_carries_producer_state(space, release):
+    program = {"argv0": str(release / "holdfast-node")} if release else {}
     primary = space.node("primary", CONF, **program)
     client = Bare(primary.port)
     entry = fill(client)

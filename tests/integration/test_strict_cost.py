@@ -15,7 +15,7 @@ from faults import FAULTS
 from harness import Group, Workspace, poll
 from hosts import available
 from planned_load import Load
-from test_planned_failover import NODE_CONF, wait_sentinels_settled
+from test_planned_failover import NODE_CONF
 
 pytestmark = pytest.mark.ours
 MEASURES = "HOLDFAST_STRICT_ROUNDS" in os.environ
@@ -37,17 +37,6 @@ def order_failover(group):
     group.primary = group.wait_new_primary(group.primary, 60)
 
 
-def wait_whole(group):
-    def all_count():
-        copies = [str(node.info("replication")["strict_copy"]) for node in group.nodes]
-        return all(copy in group.primary.info("replication")["strict_record"] for copy in copies)
-
-    if group.strict:
-        poll(all_count, 60, "the record names all copies")
-    group.wait_settled(60)
-    wait_sentinels_settled(group)
-
-
 def standstills(fault, strict):
     """(the longest of any writer in each round in ms, answered writes, lost ones)"""
     with Workspace() as space:
@@ -60,7 +49,7 @@ def standstills(fault, strict):
 
         try:
             for _ in range(ROUNDS):
-                wait_whole(group)
+                group.wait_settled(60)
                 all_write()
                 load.take_outage()
                 fault(group)

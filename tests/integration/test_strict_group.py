@@ -30,7 +30,7 @@ def master(sentinel, name):
 
 
 def test_a_new_group_begins_and_replaces_its_primary(space):
-    group = Group(space, node_conf=CONF)
+    group = Group(space, node_conf=CONF, down_after_ms=1000)
     first = group.primary
     wait_on(first, 3)
     with first.client() as client:
@@ -54,7 +54,7 @@ def test_a_new_group_begins_and_replaces_its_primary(space):
 
 
 def test_nodes_without_config_and_client_form_a_group_and_fail_over(space: Workspace) -> None:
-    group = Group(space, node_conf=CONF + 'rename-command CONFIG ""\nrename-command CLIENT ""\n')
+    group = Group(space, node_conf=CONF + 'rename-command CONFIG ""\nrename-command CLIENT ""\n', down_after_ms=1000)
     first = group.primary
     wait_on(first, 3)
     first.kill()
@@ -145,7 +145,6 @@ def test_a_copy_of_a_voter_becomes_a_voter_of_its_own(space: Workspace, source: 
     assert primary.cli("SET", "key", "1") == "OK\n"
     original = primary if source == "running primary" else group.nodes[1]
     voter = strict(original)["copy"]
-    poll(lambda: voter in (original.folder / f"node-{original.port}.state").read_text(), 20, "the voter ID is saved")
     if source == "stopped replica":
         assert original.stop() == 0
     shutil.copytree(original.folder, space.folder / "copy", ignore=shutil.ignore_patterns("*.tmp", "temp-*", "*.log"))
@@ -164,7 +163,6 @@ def test_a_rebooted_voter_keeps_its_id_while_its_former_connection_is_half_open(
     primary, replica = group.nodes
     assert primary.cli("SET", "key", "1") == "OK\n"
     voter = strict(replica)["copy"]
-    poll(lambda: voter in (replica.folder / f"node-{replica.port}.state").read_text(), 20, "the voter ID is saved")
     assert replica.stop() == 0
     poll(lambda: int(primary.info("replication")["connected_slaves"]) == 0, 20, "the replica is disconnected")
     # This connection stands for the one that a host leaves behind when it loses power.

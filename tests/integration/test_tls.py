@@ -340,6 +340,8 @@ def test_plain_sentinels_lead_nodes_that_replicate_over_tls(space, files):
     confs = [files.conf() + f"tls-port {port}\ntls-replication yes\nrepl-diskless-sync-delay 0\n" for port in secure]
     group = Group(space, replicas=0, sentinels=0, node_conf=confs[0])
     group.nodes += [space.node(f"replica{i}", confs[i] + f"replicaof 127.0.0.1 {secure[0]}\n") for i in (1, 2)]
+    for node, port in zip(group.nodes, secure):
+        node.tls_port = port
     conf = (f"sentinel monitor {group.name} 127.0.0.1 {group.primary.port} 2\n"
             f"sentinel down-after-milliseconds {group.name} 1000\nsentinel failover-timeout {group.name} 20000\n")
     group.sentinels = [space.sentinel(f"sentinel{i}", conf) for i in range(3)]
@@ -395,12 +397,13 @@ def counting(server):
 @pytest.mark.ours
 def test_a_group_changes_from_plain_to_tls_while_clients_write(space, files):
     """The steps of docs/operating/tls.md."""
-    group = Group(space)
+    group = Group(space, down_after_ms=1000)
     ports = {node: free_port() for node in group.nodes}
     secure = ports[group.primary]
     with counting(group.primary) as last:
         for node in group.nodes:
             node.client().execute_command("CONFIG", "SET", *files.options(), "tls-port", ports[node])
+            node.tls_port = ports[node]
         for sentinel in group.sentinels:
             sentinel.stop()
         for node in group.nodes:

@@ -1,4 +1,4 @@
-"""Upgrades the previous release's package and rolls it back, with the commands of docs/operating/maintenance.md, while clients write."""
+"""Upgrades an earlier release's package and rolls it back, with the commands of docs/operating/maintenance.md, while clients write."""
 
 import contextlib
 import pathlib
@@ -10,20 +10,19 @@ import pytest
 import redis
 
 from client_load import PASSWORD, Load
-from deployments import PREVIOUS
 from guides import blocks, follow, section
 from harness import ROOT, poll, rewrites_done
 from machine_network import Machines
 from machines import Machine, available
 from packages import make_packages, make_previous_package, needs_release_build
 from recommended import client_on, undisturbed_client
+from releases import PREVIOUS, PREVIOUS_COMMIT, RELEASES, V0_4_COMMIT
 
 pytestmark = [
     pytest.mark.ours,
     pytest.mark.long,
     needs_release_build,
     pytest.mark.skipif(available() is not None, reason=str(available())),
-    pytest.mark.skipif(not PREVIOUS, reason="HOLDFAST_PREVIOUS_BIN is not set"),
 ]
 
 PAGE = "docs/operating/maintenance.md"
@@ -153,9 +152,10 @@ def try_new_features(group: Group) -> None:
             node.config_set("proxy-receipts", "no")
 
 
-@pytest.fixture(scope="module")
-def old_package(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    return make_previous_package(PREVIOUS, tmp_path_factory.mktemp("previous"))
+@pytest.fixture(scope="module", params=RELEASES)
+def old_package(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    commit = PREVIOUS_COMMIT if request.param == PREVIOUS else V0_4_COMMIT
+    return make_previous_package(request.param, tmp_path_factory.mktemp("previous"), commit)
 
 
 @pytest.fixture

@@ -158,7 +158,7 @@ def test_a_replica(space):
 
 
 def test_an_isolated_primary(space):
-    group = Group(space, replicas=0, sentinels=1, http=True, node_conf=PLAIN + "isolated-primary-timeout 3000\n")
+    group = Group(space, replicas=0, sentinels=1, http=True, node_conf=PLAIN + "isolated-primary-timeout 3000\n", down_after_ms=1000)
     poll(lambda: group.primary.info("replication")["known_sentinels"] == 1, 20, "the primary knows its sentinel")
     group.sentinels[0].pause()
     expect(group.primary, refusing("isolation", primary=503), "-NOREPLICAS")

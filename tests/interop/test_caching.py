@@ -56,7 +56,7 @@ def test_caches_keep_nothing_stale(space, conf):
 
 
 def test_caches_keep_nothing_stale_through_a_failover(space):
-    group = Group(space)
+    group = Group(space, down_after_ms=1000)
     model = Model(space, group.name, *[sentinel.port for sentinel in group.sentinels])
     model.order("write")
     model.order("hold")  # so that the new primary lacks nothing that a cache has

@@ -163,7 +163,7 @@ def group(space):
 def test_clients_keep_writing_and_reading_through_a_failover(space, library, mode, capsys, tmp_path):
     if mode == "tls":
         space.certificates = Certificates(tmp_path)
-    group = Group(space, strict=mode == "strict")
+    group = Group(space, strict=mode == "strict", down_after_ms=1000)
     client = library(space, group)
     has_written(client, 30)
     assert last(client, "ok")["port"] == group.primary.port

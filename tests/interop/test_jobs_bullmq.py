@@ -16,7 +16,7 @@ TICKS = 40
 @pytest.mark.parametrize("strict", jobs.MODES)
 def test_no_job_is_lost_in_a_failover(space, strict):
     count = jobs.COUNT * 3 // 10 if strict else jobs.COUNT
-    group = Group(space, strict=strict)
+    group = Group(space, strict=strict, down_after_ms=1000)
 
     def program(role):
         return jobs.Program(space, role, [*node_script("bullmq", "jobs_bullmq.js"), role, count, group.name,

@@ -17,7 +17,7 @@ PROCESSES = 2
 
 @pytest.mark.parametrize("strict", jobs.MODES)
 def test_jobs_survive_a_failover(space, strict):
-    group = Group(space, strict=strict)
+    group = Group(space, strict=strict, down_after_ms=1000)
     count = jobs.COUNT // 100
 
     def program(name, *words):

@@ -14,7 +14,7 @@ from harness import Group
 
 
 def test_jobs_survive_a_failover(space):
-    group = Group(space)
+    group = Group(space, down_after_ms=1000)
     count = jobs.COUNT // 500
 
     def program(*words):

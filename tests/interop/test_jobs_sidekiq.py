@@ -14,7 +14,7 @@ PROGRAM = pathlib.Path(__file__).with_name("jobs_sidekiq.rb")
 
 
 def test_jobs_survive_a_failover(space):
-    group = Group(space)
+    group = Group(space, down_after_ms=1000)
     count = jobs.COUNT // 20
 
     def program(name, *argv):

@@ -83,7 +83,7 @@ class Ioredis:
 
 @pytest.mark.parametrize("library", [RedisPy, DjangoRedis, Ioredis])
 def test_locks_and_limits_hold_through_a_failover(space, library):
-    group = Group(space)
+    group = Group(space, down_after_ms=1000)
     user = library(space, group)
     assert user.lock("a") and not user.lock("b")
     assert user.spend(6) == 6

@@ -7,6 +7,7 @@ import time
 import redis
 
 from harness import HOLDFAST, SLOW, free_port, poll
+from settling import settled
 
 PLAIN = 'save ""\nrepl-diskless-sync-delay 0\n'
 
@@ -60,16 +61,16 @@ class Cluster:
         return [node for node in self.nodes if node.running()]
 
     def wait_ok(self, seconds=30):
-        """All that run serve, see the same owners and replicas, and each replica's link is up."""
+        """All that run serve, see the same owners and replicas, and have settled."""
 
-        def settled():
-            if any("cluster_state:ok" not in node.cli("CLUSTER", "INFO") for node in self.running()):
+        def serves():
+            if any("cluster_state:ok" not in node.pipeline([("CLUSTER", "INFO")])[0] for node in self.running()):
                 return False
             if len({tuple(slots_of(node)) for node in self.running()}) != 1:
                 return False
-            return all(info(node)["role"] == "master" or info(node)["master_link_status"] == "up" for node in self.running())
+            return settled(self.running())
 
-        poll(settled, seconds, "the cluster serves, and all agree", 0.05)
+        poll(serves, seconds, "the cluster serves, and all agree", 0.05)
 
     def wait_acquainted(self):
         """After add-node: all know all by their ids, and the new one takes keys, which a redis-server does after 2 s."""

@@ -7,7 +7,6 @@ the first shard, which has two replicas. Needs root, like hosts.py.
 import contextlib
 import dataclasses
 import functools
-import os
 import pathlib
 import shutil
 from collections.abc import Iterator
@@ -18,8 +17,8 @@ from differential import Bare
 from fault_group import DOWN_AFTER_MS, LAYERS, FaultGroup, Machine, Member
 from harness import BIN, REDIS, SLOW, Failure, failover_timeout, poll
 from hosts import Network
+from settling import fields, settled
 
-PREVIOUS = os.environ.get("HOLDFAST_PREVIOUS_BIN") and pathlib.Path(os.environ["HOLDFAST_PREVIOUS_BIN"]).resolve()
 STANDALONE = 'protected-mode no\nsave ""\nrepl-diskless-sync-delay 0\n'
 PORTS = {"node": 6379, "sentinel": 26379}
 SPARE_HOSTS = 3
@@ -47,10 +46,6 @@ def decoded(reply):
     if reply[0] == "*":
         return [decoded(item) for item in reply[1]]
     return int(reply[1]) if reply[0] == ":" else reply[1].decode("latin-1")
-
-
-def fields(words):
-    return dict(zip(words[::2], words[1::2]))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -336,8 +331,7 @@ class SentinelGroup(Deployment):
             poll(lambda: all(node.follows(self.nodes[0]) for node in self.nodes[1:]), 60, "the replicas are in sync")
         for sentinel in self.sentinels:
             sentinel.start()
-        self.wait_whole()
-        poll(lambda: all(node.info().get("group_id") != "" for node in self.nodes), 60, "the sentinels give the group its ID")
+        self.wait_whole(saved=True)
 
     def primary_of(self, shard):
         """Returns the node that all running sentinels name, if it agrees. Without sentinels, only the nodes are asked."""
@@ -355,23 +349,14 @@ class SentinelGroup(Deployment):
         """Returns the replicas and the other sentinels that a sentinel knows."""
         return [fields(one) for kind in ("REPLICAS", "SENTINELS") for one in sentinel.call("SENTINEL", kind, "g")]
 
-    def trouble(self):
+    def trouble(self, saved=False):
         primary = self.primary()
         if primary is None:
             return "there is no primary that all agree on"
         primary.call("DBSIZE")
-        for node in self.nodes:
-            if node is not primary and not node.follows(primary):
-                return f"{node} does not follow {primary}"
-        if self.strict and not self.counts(self.nodes):
-            return "not all nodes are voters"
+        if pending := settled(self.nodes, primary, self.sentinels, "g", strict=self.strict, saved=saved, identified=saved).pending:
+            return pending
         for sentinel in self.sentinels:
-            known = [fields(sentinel.call("SENTINEL", "MASTER", "g")), *self.known(sentinel)]
-            if sorted(one["ip"] for one in known) != sorted(one.address for one in self.members if one is not sentinel):
-                return f"{sentinel} knows {[one['ip'] for one in known]}"
-            for one in known:
-                if {"s_down", "disconnected"} & set(one["flags"].split(",")) or one.get("master-link-status", "ok") != "ok":
-                    return f"{sentinel} sees {one['ip']} as {one['flags']}, link {one.get('master-link-status')}"
             sentinel.call("SENTINEL", "CKQUORUM", "g")
         return None
 
@@ -471,7 +456,7 @@ class ShardedCluster(Deployment):
         for primary, *replicas in self.shards:
             for replica in replicas:
                 replica.insist("CLUSTER", "REPLICATE", primary.call("CLUSTER", "MYID"))
-        self.wait_whole()
+        self.wait_whole(saved=True)
 
     @staticmethod
     def known(node):
@@ -490,16 +475,16 @@ class ShardedCluster(Deployment):
                     return node
         return None
 
-    def trouble(self):
+    def trouble(self, saved=False):
         roles = {}
         for shard in self.shards:
             primary = self.primary_of(shard)
             if primary is None:
                 return f"there is no primary among {shard} that all agree on"
             primary.call("DBSIZE")
+            if pending := settled(shard, primary, saved=saved).pending:
+                return pending
             for node in shard:
-                if node is not primary and not node.follows(primary):
-                    return f"{node} does not follow {primary}"
                 roles[node.call("CLUSTER", "MYID")] = "master" if node is primary else "slave"
         for node in self.nodes:
             if "cluster_state:ok" not in node.call("CLUSTER", "INFO"):

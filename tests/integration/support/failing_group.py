@@ -5,6 +5,7 @@ the timeout is lowered only while a primary is frozen.
 """
 
 from harness import Group, poll
+from settling import settled
 
 PATIENT_MS, HASTY_MS = 120_000, 100
 
@@ -14,7 +15,6 @@ class FailingGroup(Group):
 
     def __init__(self, space, strict, **options):
         super().__init__(space, down_after_ms=PATIENT_MS, name="g", extra="sentinel fast-down g yes\n", strict=strict, **options)
-        self.wait_whole()
 
     def replicas(self):
         return [node for node in self.nodes if node is not self.primary]
@@ -80,22 +80,9 @@ class FailingGroup(Group):
         def whole():
             named = {self.address_by(sentinel) for sentinel in self.sentinels}
             self.primary = next(node for node in self.nodes if node.address in named)
-            return len(named) == 1 and self._nodes_whole() and all(self._sees_all(sentinel) for sentinel in self.sentinels)
+            return settled(self.nodes, self.primary, self.sentinels, self.name, strict=self.strict)
 
         poll(whole, 90, "the group is whole", 0.05)
-
-    def _nodes_whole(self):
-        primary, *replicas = infos = [node.info("replication") for node in [self.primary, *self.replicas()]]
-        if any((info.get("master_port"), info.get("master_link_status")) != (self.primary.port, "up") for info in replicas):
-            return False
-        if not self.strict:
-            return primary["role"] == "master"
-        return primary["strict_state"] == "on" and all(str(info["strict_copy"]) in primary["strict_record"] for info in infos)
-
-    def _sees_all(self, sentinel):
-        with sentinel.client() as client:
-            replicas = [(one["flags"], one["master-port"], one["master-link-status"]) for one in client.sentinel_slaves(self.name)]
-            return client.sentinel_master(self.name)["flags"] == "master" and replicas == [("slave", self.primary.port, "ok")] * 2
 
     def _set_down_after(self, milliseconds):
         for sentinel in self.sentinels:

@@ -10,6 +10,7 @@ from differential import Bare
 from harness import BIN, SLOW, poll
 from hosts import Network
 from recording_clients import RecordingClient, RecordingReader
+from settling import settled
 
 DOWN_AFTER_MS = int(os.environ.get("HOLDFAST_DOWN_AFTER", "1000"))
 LAYERS = [BIN / "libfaulty_disk.so", BIN / "libfaulty_clock.so"]
@@ -21,7 +22,7 @@ class Member:
 
     def __init__(self, space, role, number, host):
         self.space, self.role, self.name, self.host = space, role, f"{role}{number}", host
-        self.folder = space.subfolder(self.name)
+        self.folder = self.data = space.subfolder(self.name)
         self.environment = {}
         self.process = None
 
@@ -64,6 +65,14 @@ class Member:
         with self.host, self.process.client(timeout) as client:
             yield client
 
+    @property
+    def endpoints(self) -> list[tuple[str, int]]:
+        return [(self.host.address, self.process.port)]
+
+    def pipeline(self, commands: list[tuple]) -> list:
+        with self.host:
+            return self.process.pipeline(commands, 2)
+
     def info(self):
         with self.client() as client:
             return client.info("replication")
@@ -100,7 +109,7 @@ class FaultGroup:
             node.start(NODE + conf + (f"replicaof {first} 6379\n" if node is not self.nodes[0] else ""))
         for sentinel in self.sentinels:
             sentinel.start(f"port 26379\nsentinel monitor g {first} 6379 2\nsentinel down-after-milliseconds g {DOWN_AFTER_MS}\n")
-        self.wait_whole()
+        self.wait_whole(saved=True)
 
     def clients(self):
         """One on each machine, beside its node if it has one. They begin at once."""
@@ -147,34 +156,21 @@ class FaultGroup:
     def machine_of(self, member):
         return next(machine for machine in self.machines if member in machine.members)
 
-    def trouble(self):
+    def trouble(self, saved=False):
         """What is missing until all are up, in sync and known to each other; nothing if the group is whole."""
         primary = self.primary()
         if primary is None:
             return "no primary that all agree on"
-        for node in self.nodes:
-            info = node.info()
-            if node is not primary and (info.get("master_host"), info.get("master_link_status")) != (primary.host.address, "up"):
-                return f"{node} does not follow {primary}"
-        if self.strict and not self.counts(self.nodes):
-            return "not all copies count"
-        for sentinel in self.sentinels:
-            with sentinel.client() as client:
-                state = client.sentinel_master("g")
-                peers = client.sentinel_slaves("g") + client.sentinel_sentinels("g")
-            if (state["num-slaves"], state["num-other-sentinels"]) != (len(self.nodes) - 1, 2):
-                return f"{sentinel} does not know all"
-            if any(one["is_sdown"] or one["is_disconnected"] for one in [state, *peers]):
-                return f"{sentinel} does not see all"
-        return None
+        return settled(self.nodes, primary, self.sentinels, "g", strict=self.strict, saved=saved).pending
 
-    def wait_whole(self, seconds=90):
+    def wait_whole(self, seconds=90, saved=False):
+        """By default, this does not wait for state files and AOF rewrites, so that the next fault can interrupt them."""
         trouble = None
 
         def whole():
             nonlocal trouble
             try:
-                trouble = self.trouble()
+                trouble = self.trouble(saved)
             except (redis.exceptions.RedisError, OSError) as error:
                 trouble = str(error)
             return trouble is None

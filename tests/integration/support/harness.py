@@ -4,12 +4,13 @@ Everything started by a Workspace is stopped by it. Waiting is always polling wi
 HOLDFAST_SLOW under the sanitizers. A process that left a sanitizer's report, or died of a signal nobody sent, fails the
 test at teardown.
 
-Environment: HOLDFAST_BIN (folder of the binaries, build/release/bin), HOLDFAST_SLOW (deadline factor, 1),
+Environment: HOLDFAST_BIN (folder of the binaries, build/dev/bin), HOLDFAST_SLOW (deadline factor, 1),
 HOLDFAST_TEST_PORTS ("first-last", else any free port below the ephemeral range), HOLDFAST_TIME_LIMITS (see `time_limit`).
 """
 
 import atexit
 import functools
+import itertools
 import os
 import pathlib
 import random
@@ -20,17 +21,20 @@ import socket
 import subprocess
 import tempfile
 import time
+from collections.abc import Iterator
 
 import redis
 
 import redis_py
+from settling import settled
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-BIN = pathlib.Path(os.environ.get("HOLDFAST_BIN", ROOT / "build/release/bin")).resolve()
+BIN = pathlib.Path(os.environ.get("HOLDFAST_BIN", ROOT / "build/dev/bin")).resolve()
 SLOW = float(os.environ.get("HOLDFAST_SLOW", "1"))
 TIME_LIMITS = bool(os.environ.get("HOLDFAST_TIME_LIMITS"))
 MIN_DEADLINE = 20  # seconds
 PORT_MARGIN = 8  # Some tests, and the benchmarks, also use the ports that follow the one that they were given.
+LONG_DOWN_AFTER_MS = 60_000  # A busy machine does not stall a process for this long, so it causes no unplanned failover.
 HOLDFAST, REDIS = "holdfast", "redis"
 
 # Where the system's Redis is not 7.0, tests/support/reference_redis has put that version into this directory.
@@ -97,29 +101,28 @@ def rewrites_done(node: "Server | redis.Redis") -> bool:
     return not info["aof_rewrite_in_progress"] and not info["aof_rewrite_scheduled"]
 
 
-_given_ports = set()
+@functools.cache
+def _port_cycle() -> tuple[Iterator[int], int]:
+    """Returns this worker's ports in a random order that repeats, and their number. A port recurs only after all the others."""
+    first, last = (int(x) for x in os.environ.get("HOLDFAST_TEST_PORTS", "10240-31999").split("-"))
+    worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
+    share = (last + 1 - first) // int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
+    ports = list(range(first + worker * share, first + (worker + 1) * share - PORT_MARGIN))
+    random.Random().shuffle(ports)
+    return itertools.cycle(ports), len(ports)
 
 
 def free_port():
     """Returns an unused loopback port. Each pytest worker has its own range, which also includes the next few ports."""
-    first, last = (int(x) for x in os.environ.get("HOLDFAST_TEST_PORTS", "10240-31999").split("-"))
-    worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
-    share = (last + 1 - first) // int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
-    candidates = list(range(first + worker * share, first + (worker + 1) * share - PORT_MARGIN))
-    random.Random(os.getpid() * 1_000_003 + len(_given_ports)).shuffle(candidates)
-    for attempt in range(2):
-        for port in candidates:
-            if port in _given_ports:
+    ports, count = _port_cycle()
+    for port in itertools.islice(ports, count):
+        with socket.socket() as probe:
+            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            try:
+                probe.bind(("127.0.0.1", port))
+            except OSError:
                 continue
-            with socket.socket() as probe:
-                probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-                try:
-                    probe.bind(("127.0.0.1", port))
-                except OSError:
-                    continue
-            _given_ports.add(port)
-            return port
-        _given_ports.clear()  # a small range may be used again once its processes are gone
+        return port
     raise Failure("no free port")
 
 
@@ -223,10 +226,26 @@ class Server(Process):
         self.password = password
         self.http_port = None
         self.certificates = None  # of a server that speaks TLS only
+        self.tls_port = None  # of a server that has both ports
+        self.data = self.folder
 
     @property
     def address(self):
         return ("127.0.0.1", self.port)
+
+    @property
+    def endpoints(self) -> list[tuple[str, int]]:
+        return [(self.address[0], port) for port in (self.port, self.tls_port) if port]
+
+    def pipeline(self, commands: list[tuple], timeout: float = 20) -> list:
+        """Returns the replies as strings and lists. Parsing them in redis-py would take most of a poll's CPU time."""
+        with self.client(timeout) as client:
+            connection = client.connection_pool.make_connection()
+            try:
+                connection.send_packed_command(connection.pack_commands(commands))
+                return [connection.read_response() for _ in commands]
+            finally:
+                connection.disconnect()
 
     def client(self, timeout=20, **options):
         if self.certificates:
@@ -297,12 +316,20 @@ class Workspace:
                 print(f"----- {process.name}: {' '.join(process.argv)}\n{process.log()[-4000:]}")
 
     def close(self):
+        """Stops the sentinels and proxies, and then the other processes, one at a time and the newest first.
+
+        A stopping primary would otherwise wait for a handover by sentinels that are stopping too, or for a paused replica."""
+
+        def is_sentinel_or_proxy(process: Process) -> bool:
+            return any(re.search(r"(holdfast|redis|valkey|-)-sentinel[^/]*$", argument) for argument in process.argv)
+
         complaints = []
-        for process in reversed(self.processes):
+        for process in self.processes:
             if process.running():
                 process.resume()
-                process.signal(signal.SIGTERM)
-        for process in self.processes:
+        for process in reversed(sorted(self.processes, key=is_sentinel_or_proxy)):
+            if "--proxy" in process.argv and process.running():
+                process.signal(signal.SIGINT)  # After a second signal, a proxy does not wait for its clients to leave.
             try:
                 process.stop()
             except Failure as failure:
@@ -375,9 +402,11 @@ def failover_timeout(*kinds):
 
 
 class Group:
-    """One primary, replicas and sentinels that know each other: the usual setting of a failover test."""
+    """One primary, replicas and sentinels that know each other: the usual setting of a failover test.
 
-    def __init__(self, space, replicas=2, sentinels=3, down_after_ms=1000, name="myprimary", http=False, extra="",
+    A test that needs the sentinels to detect a failure passes a short `down_after_ms`."""
+
+    def __init__(self, space, replicas=2, sentinels=3, down_after_ms=LONG_DOWN_AFTER_MS, name="myprimary", http=False, extra="",
                  kind=None, node_kind=None, node_conf="save \"\"\nrepl-diskless-sync-delay 0\n", strict=False):
         self.space = space
         self.name = name
@@ -400,31 +429,9 @@ class Group:
         self.sentinels = [space.sentinel(f"sentinel{i + 1}", conf, kind=kind, http=http) for i in range(sentinels)]
         self.wait_settled()
 
-    def wait_settled(self, seconds=30):
-        """Every replica is in sync, and every sentinel knows all replicas and all other sentinels, and sees all up. In
-        strict mode all copies count."""
-        replicas, others = len(self.nodes) - 1, len(self.sentinels) - 1
-
-        def settled():
-            if any(n.info("replication").get("master_link_status") != "up" for n in self.nodes if n is not self.primary):
-                return False
-            if self.strict and self.primary.info("replication").get("strict_voters") != len(self.nodes):
-                return False
-            for sentinel in self.sentinels:
-                with sentinel.client() as client:
-                    state = client.sentinel_master(self.name)
-                    if state["num-slaves"] != replicas or state["num-other-sentinels"] != others:
-                        return False
-                    if state["is_sdown"] or state["is_disconnected"]:
-                        return False
-                    peers = client.sentinel_slaves(self.name) + client.sentinel_sentinels(self.name)
-                    if any(p["is_sdown"] or p["is_disconnected"] for p in peers):
-                        return False
-                    if any(p["master-link-status"] != "ok" for p in client.sentinel_slaves(self.name)):
-                        return False
-            return True
-
-        poll(settled, seconds, "the sentinels know the whole group", 0.05)
+    def wait_settled(self, seconds=30, identified=False):
+        poll(lambda: settled(self.nodes, self.primary, self.sentinels, self.name, strict=self.strict, identified=identified), seconds,
+             "the group has settled", 0.05)
 
     def address_by(self, sentinel):
         """(host, port) of the primary as that sentinel tells clients."""

@@ -16,8 +16,9 @@ import subprocess
 import pytest
 import redis
 
-from harness import ROOT, SLOW, Server, free_port, poll
+from harness import LONG_DOWN_AFTER_MS, ROOT, SLOW, Server, free_port, poll
 from proxies import ThreadedServer
+from settling import Verdict, settled
 
 NAME = "shop"
 DNS_NAME = "members.test"
@@ -27,12 +28,6 @@ def guide_lines(*options):
     """Returns the guide's lines for these options, so that the tests run what it says."""
     text = (ROOT / "docs/operating/joining.md").read_text()
     return "".join(re.search(rf"^{option} .*\n", text, re.M).group() for option in options)
-
-
-def keepers_in(state: dict) -> list[str]:
-    """Returns the keeper IDs of the membership record in a reply to SENTINEL MASTER."""
-    record = state.get("strict-record")
-    return record.split(":")[4].split(",") if record else []
 
 
 class PlacedServer(Server):
@@ -77,6 +72,7 @@ class Member:
             if self.group.http_ports:
                 argv += ["--http-bind", self.host, "--http-port", self.group.http_ports[role]]
             server = PlacedServer(f"{self.name}-{role}", self.group.prefix + argv, self.group.space.folder, self.host, self.ports[role])
+            server.data = self.volume
             self.group.space.processes.append(server)
             setattr(self, role, server)
         self.group.publish()
@@ -119,7 +115,9 @@ class Balancer(ThreadedServer):
 
 
 class JoinedGroup:
-    def __init__(self, space, dns=False, regenerate=True, strict=False, cache=False, down_after_ms=1000, label="member"):
+    """A test passes a short `down_after_ms` if the sentinels must detect a failure, or stop waiting for an absent member."""
+
+    def __init__(self, space, dns=False, regenerate=True, strict=False, cache=False, down_after_ms=LONG_DOWN_AFTER_MS, label="member"):
         self.label = label
         self.space, self.dns, self.regenerate, self.strict = space, dns, regenerate, strict
         self.cache, self.down_after_ms = cache, int(down_after_ms * SLOW)
@@ -188,26 +186,12 @@ class JoinedGroup:
     def wait_settled(self, seconds=40):
         """Returns the primary once all running members follow it, and the sentinels know exactly these members."""
 
-        def settled():
+        def settled_primary() -> Member | Verdict:
             primary, members = self.wait_primary(seconds), self.running()
-            own = primary.replication()
-            if self.strict and (own["strict_state"] != "on" or own["strict_voters"] != len(members)):
-                return None
-            for member in members:
-                state, info = member.state(), member.replication()
-                if (state["num-slaves"], state["num-other-sentinels"]) != (len(members) - 1, len(members) - 1):
-                    return None
-                if self.strict and len(keepers_in(state)) != len(members):
-                    return None
-                if member is not primary and (info.get("master_link_status"), info.get("master_host"), info.get("master_port")) != (
-                    "up", *primary.node.address
-                ):
-                    return None
-                if not info["group_id"] or info["group_id"] != own["group_id"]:
-                    return None
-            return primary
+            nodes, sentinels = [member.node for member in members], [member.sentinel for member in members]
+            return settled(nodes, primary.node, sentinels, NAME, strict=self.strict, identified=True) and primary
 
-        return poll(settled, seconds, "all members follow the primary", 0.1)
+        return poll(settled_primary, seconds, "the group has settled", 0.1)
 
     def write(self, primary, keys, replicas=2):
         """Sets the keys, and waits until so many replicas have them."""

@@ -4,6 +4,7 @@ import random
 
 from harness import poll
 from proxies import LinkCutter, PlainClient, ScriptedSentinel, proxy_metrics, start_proxy
+from settling import settled
 
 NO_FILES = 'save ""\nrepl-diskless-sync-delay 0\nprimary-recovery-timeout 0\n'
 PASSWORD = "a-password-that-must-stay-secret"
@@ -29,7 +30,7 @@ class Site:
     def add_replica(self, program=None):
         conf = 'save ""\n' if program else self.conf
         replica = self.space.node(f"replica{len(self.space.processes)}", f"{conf}replicaof 127.0.0.1 {self.primary.port}\n", argv0=program)
-        poll(lambda: replica.info("replication")["master_link_status"] == "up", 30, "the replica has synced")
+        poll(lambda: settled([replica]), 30, "the replica has synced")
         self.replicas.append(replica)
         return replica
 

@@ -6,6 +6,7 @@ import socket
 
 from harness import Server, Workspace, free_port, poll
 from proxies import PlainClient, ThreadedServer, encode, proxy_metrics, start_proxy
+from settling import settled
 
 NODE_CONF = 'save ""\nrepl-diskless-sync-delay 0\nshutdown-timeout 0\nenable-debug-command yes\n'
 
@@ -56,7 +57,7 @@ class ReadSite:
     def add_replica(self, conf: str = "", source: int | None = None) -> Server:
         conf = f"{self.conf}replicaof 127.0.0.1 {source or self.primary.port}\n{conf}"
         node = self.space.node(f"replica{len(self.space.processes)}", conf)
-        poll(lambda: node.info("replication")["master_link_status"] == "up", 30, "the replica is in sync")
+        poll(lambda: settled([node]), 30, "the replica is in sync")
         self.replicas.append(node)
         return node
 

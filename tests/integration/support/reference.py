@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Regenerates the tables in docs/reference from the programs in HOLDFAST_BIN (build/release/bin) and from their source.
+"""Regenerates the tables in docs/reference from the programs in HOLDFAST_BIN (build/dev/bin) and from their source.
 
 A table follows a line such as `<!-- table: node options -->`. Its first columns are generated. Where the code has no
 description, the remaining columns are written by hand in the page: they are preserved, and left empty for a new row.

@@ -41,7 +41,7 @@ class ShippedGroup(FaultGroup):
         for sentinel in self.sentinels:
             with sentinel.client() as client:
                 poll(lambda client=client: client.sentinel_get_master_addr_by_name("g"), 60, "the group has a primary")
-        self.wait_whole()
+        self.wait_whole(saved=True)
         self._start_proxy()
 
     def _start_proxy(self) -> None:

@@ -22,6 +22,7 @@ from deployments import Refused, decoded
 from differential import Bare
 from harness import SLOW, Server, Workspace, free_port, patience, poll
 from proxies import ThreadedServer, start_proxy
+from settling import settled
 
 CACHE = 'save ""\nappendonly no\n'
 RDB = "save 3600 1\nappendonly no\n"
@@ -194,26 +195,9 @@ class Site:
 
     def wait_whole(self) -> None:
         """Waits until the running replicas follow the primary, and the sentinels could promote any of them."""
-
-        def whole() -> bool:
-            primary, replicas = self.primary, self.replicas
-            own, infos = primary.info("replication"), [node.info("replication") for node in replicas]
-            if any((info.get("master_port"), info.get("master_link_status")) != (primary.port, "up") for info in infos):
-                return False
-            if "strict-mode" in SHAPES[self.shape] and any(str(info["strict_copy"]) not in str(own.get("strict_record")) for info in infos):
-                return False
-            for sentinel in filter(Server.running, self.sentinels):
-                with sentinel.client() as client:
-                    group = client.sentinel_master(self.name)
-                    ready = {one["port"] for one in client.sentinel_slaves(self.name)
-                             if (one["flags"], one["master-link-status"]) == ("slave", "ok")}
-                if (group["port"], group["flags"], group["num-other-sentinels"]) != (primary.port, "master", 2) or not own["group_id"]:
-                    return False
-                if ready != {node.port for node in replicas}:
-                    return False
-            return True
-
-        poll(whole, 60, f"the group of {self} is complete", 0.1)
+        sentinels, strict = list(filter(Server.running, self.sentinels)), "strict-mode" in SHAPES[self.shape]
+        poll(lambda: settled(self.running(), self.primary, sentinels, self.name, strict=strict, complete=False,
+                             identified=bool(sentinels)), 60, f"the group of {self} has settled", 0.05)
 
 
 class Counting(threading.Thread):

@@ -2,9 +2,9 @@
 
 import time
 
-from deployments import PREVIOUS
 from faults import PERIOD
 from harness import BIN, REDIS, poll
+from releases import PREVIOUS
 
 from .operators import add_and_remove_a_replica
 from .registry import classic, event, shuffled
