@@ -1,4 +1,4 @@
-"""Releases of the chart of 0.4.0 upgrade in place and roll back, and aliases get groups of their own."""
+"""Releases of earlier charts upgrade in place and roll back, and aliases get groups of their own."""
 
 import base64
 import json
@@ -9,20 +9,21 @@ import subprocess
 import pytest
 import yaml
 
-from control_plane import PREVIOUS_TAG, api
+from control_plane import PREVIOUS_TAG, V0_4_TAG, api
 from guides import blocks, section
 from harness import ROOT, Failure, poll
 from namespace import Namespace
 from release import CHART, NAME, NODE, Release
+from releases import PREVIOUS_COMMIT, V0_4_COMMIT
 from witnesses import Witnesses
 
-RELEASED = "517ba414"
+COMMITS = {PREVIOUS_TAG: PREVIOUS_COMMIT, V0_4_TAG: V0_4_COMMIT}
 PAGE, GUIDES_OPTION = "docs/operating/kubernetes.md", "--reset-then-reuse-values"
 
 
 @pytest.fixture
-def old_chart(tmp_path: pathlib.Path) -> pathlib.Path:
-    archive = subprocess.check_output(["git", "-C", ROOT, "archive", "--prefix=released/", RELEASED, "deploy/helm"])
+def old_chart(tmp_path: pathlib.Path, old_tag: str) -> pathlib.Path:
+    archive = subprocess.check_output(["git", "-C", ROOT, "archive", "--prefix=released/", COMMITS[old_tag], "deploy/helm"])
     subprocess.run(["tar", "-x", "-C", tmp_path], input=archive, check=True)
     return tmp_path / "released/deploy/helm"
 
@@ -67,13 +68,14 @@ def operate(release: Release, witnesses: Witnesses) -> None:
     witnesses.judge(pause=5, seamless=True)
 
 
+@pytest.mark.parametrize("old_tag", COMMITS)
 @pytest.mark.parametrize("option, strict", [("--reuse-values", False), (GUIDES_OPTION, False), (GUIDES_OPTION, True)],
                          ids=["reuse-plain", "reset-plain", "reset-strict"])
 def test_upgrade_and_rollback_under_writes(namespace: Namespace, old_chart: pathlib.Path, tmp_path: pathlib.Path, option: str,
-                                           strict: bool) -> None:
-    """The release has a generated password, and global values that the old chart ignored."""
-    release = Release(namespace, {"strictMode": strict, "auth": {"password": ""}, "image": {"tag": PREVIOUS_TAG},
-                                  "global": {"storageClass": "other", "imageRegistry": "other.example.com"}})
+                                           strict: bool, old_tag: str) -> None:
+    """The release has a generated password. With 0.4.0, it also has global values, which that chart ignored."""
+    ignored = {"global": {"storageClass": "other", "imageRegistry": "other.example.com"}} if old_tag == V0_4_TAG else {}
+    release = Release(namespace, {"strictMode": strict, "auth": {"password": ""}, "image": {"tag": old_tag}, **ignored})
     release.helm(old_chart, release.values)
     release.password = base64.b64decode(api(f"{namespace.path}/secrets/{NAME}")["data"]["password"]).decode()
     version = yaml.safe_load((CHART / "Chart.yaml").read_text())["appVersion"]
@@ -82,7 +84,7 @@ def test_upgrade_and_rollback_under_writes(namespace: Namespace, old_chart: path
     try:
         witnesses.start_writing()
         kept = claims(namespace), release.service()
-        for commands, tag in ((upgrade, version), (guide("Roll back"), PREVIOUS_TAG)):
+        for commands, tag in ((upgrade, version), (guide("Roll back"), old_tag)):
             shell(commands)
             wait_for_image(release, tag)
             witnesses.judge(pause=5)
@@ -93,8 +95,10 @@ def test_upgrade_and_rollback_under_writes(namespace: Namespace, old_chart: path
         witnesses.stop()
 
 
+@pytest.mark.parametrize("old_tag", [V0_4_TAG])
 def test_an_installed_alias_keeps_its_volumes(namespace: Namespace, old_chart: pathlib.Path, tmp_path: pathlib.Path) -> None:
-    release = Release(namespace, {"image": {"tag": PREVIOUS_TAG}})
+    """The chart of 0.4.0 ignored aliases."""
+    release = Release(namespace, {"image": {"tag": V0_4_TAG}})
     release.helm(parent_of(old_chart, tmp_path / "old", "cache"), {"cache": release.values})
     release.wait_whole()
     release.node(release.primary())("SET", "key", "value")

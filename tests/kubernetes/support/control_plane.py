@@ -24,7 +24,7 @@ API = f"https://{MACHINE}:6443"
 # Both domains have the same names. The second is behind a cache of 30 s, as in most clusters.
 DIRECT_DOMAIN, CACHED_DOMAIN = "cluster.local", "cached.local"
 REPOSITORY, REDIS_IMAGE, PAUSE_IMAGE = "registry.example.com/holdfast", "localhost/redis:bed", "localhost/pause:bed"
-PREVIOUS_TAG = "previous"
+PREVIOUS_TAG, V0_4_TAG = "previous", "0.4.0"
 SERVERS = ("holdfast-node", "holdfast-sentinel")
 # The guide's commands and the backups use these.
 TOOLS = ("redis-cli", "date", "find", "grep", "ls", "mktemp", "mv", "rm", "sed", "sh", "sleep", "sort", "sync", "tail", "tar", "test", "xargs")
@@ -132,10 +132,11 @@ def _start_runtime():
     else:
         programs = [*(BIN / server for server in SERVERS), ROOT / "deploy/backup/holdfast-backup", *(f"/usr/bin/{tool}" for tool in TOOLS)]
         _ctr("images", "import", "-", stdin=image_of(name, programs))
-    if previous := os.environ.get("HOLDFAST_PREVIOUS_BIN"):
-        _ctr("images", "import", "-", stdin=image_of(f"{REPOSITORY}:{PREVIOUS_TAG}", [f"{previous}/{server}" for server in SERVERS]))
-    else:
-        _ctr("images", "tag", name, f"{REPOSITORY}:{PREVIOUS_TAG}")
+    for tag, variable in ((PREVIOUS_TAG, "HOLDFAST_PREVIOUS_BIN"), (V0_4_TAG, "HOLDFAST_0_4_BIN")):
+        if directory := os.environ.get(variable):
+            _ctr("images", "import", "-", stdin=image_of(f"{REPOSITORY}:{tag}", [f"{directory}/{server}" for server in SERVERS]))
+        else:
+            _ctr("images", "tag", name, f"{REPOSITORY}:{tag}")
 
 
 def _start_kubelet():
