@@ -9,10 +9,10 @@ import sys
 import tempfile
 
 import machine
-from servers import Failure
+from servers import BIN, Failure
 
-# Tests assert durations on the real clock only with this in their environment.
-TIME_LIMITS = {"HOLDFAST_TIME_LIMITS": "1"}
+# Tests assert durations on the real clock only with HOLDFAST_TIME_LIMITS, and would use the development build without HOLDFAST_BIN.
+MEASURING = {"HOLDFAST_TIME_LIMITS": "1", "HOLDFAST_BIN": str(BIN)}
 PYTEST = [sys.executable, "-m", "pytest", "-q", "-c", "tests/pytest.ini", "--rootdir", "tests"]
 
 
@@ -113,10 +113,10 @@ GROUPS = {
 def hold_to_time_limits() -> bool:
     """Runs the unit tests and the tests with real processes one at a time, with their time limits. Returns whether all passed."""
     commands = (
-        [sys.executable, "tests/support/unit_tests.py", "build/release", "unit_tests"],
+        ["ctest", "--test-dir", "build/release", "-L", "^unit$", "--output-on-failure"],
         [*PYTEST, "tests/integration", "tests/interop"],
     )
-    environment = {**os.environ, **TIME_LIMITS, "JOBS": "1"}
+    environment = {**os.environ, **MEASURING, "CTEST_PARALLEL_LEVEL": "1"}
     statuses = [subprocess.run(command, cwd=machine.ROOT, env=environment, check=False).returncode for command in commands]
     return not any(statuses)
 
@@ -130,7 +130,7 @@ def measure(name: str) -> list[list[str | float]]:
         file.touch()
         command = [*PYTEST, "-s", f"tests/{group.test}"]
         done = subprocess.run(
-            command, cwd=machine.ROOT, env={**os.environ, **TIME_LIMITS, **group.environment, "HOLDFAST_BENCH_ROWS": str(file)}, check=False
+            command, cwd=machine.ROOT, env={**os.environ, **MEASURING, **group.environment, "HOLDFAST_BENCH_ROWS": str(file)}, check=False
         )  # fmt: skip
         rows = [json.loads(line) for line in file.read_text(encoding="utf-8").splitlines()]
     if done.returncode != 0 or not rows:

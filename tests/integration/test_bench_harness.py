@@ -28,7 +28,7 @@ WITH_DEBIANS_REDIS = (f"--redis={harness.REDIS_SERVER}", "--valkey=")
 def run(folder, *arguments, status=0):
     done = subprocess.run(
         [ROOT / "tests/bench/run", "--smoke", "--no-build", f"--output={folder}", *arguments],
-        capture_output=True, text=True, timeout=600 * harness.SLOW, check=False,
+        env=os.environ | {"HOLDFAST_BIN": str(BIN)}, capture_output=True, text=True, timeout=600 * harness.SLOW, check=False,
     )  # fmt: skip
     assert done.returncode == status, done.stdout + done.stderr
     return done.stdout + done.stderr
