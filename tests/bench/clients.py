@@ -23,13 +23,13 @@ def load_anew(server, *commands, **options):
     return load(server, *commands, seed=next(_seeds), **options)
 
 
-def load(server, *commands, others=(), **options):
+def load(server, *commands, others=(), generator=BIN / "bench_load", **options):
     """Runs bench_load to its end; an option is its flag with underscores. Error replies are a Failure. What `others`, more
     servers, use is not noise."""
     flags = [f"--{name.replace('_', '-')}={value}" for name, value in options.items()]
     watch = machine.NoiseWatch([server.pid, *(other.pid for other in others)])
     done = subprocess.run(
-        [BIN / "bench_load", f"--port={server.port}", f"--server={server.pid}", *flags, *commands],
+        [generator, f"--port={server.port}", f"--server={server.pid}", *flags, *commands],
         capture_output=True, text=True, check=False, preexec_fn=machine.pinned_to(server.load_cores),
     )  # fmt: skip
     if done.returncode != 0:

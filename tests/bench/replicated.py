@@ -3,7 +3,7 @@
 import contextlib
 import pathlib
 import tempfile
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from typing import Any
 
 import machine
@@ -40,19 +40,19 @@ class Sentinel(Server):
 
 
 class ReplicatedGroup:
-    """Its processes end with `stack`. The first node runs on `cores`, and everything else on `other_cores`.
+    """Its processes end with `stack`. The first node runs on `cores` and under `launcher`, and everything else on `other_cores`.
 
     `durable` nodes have `appendfsync always`, and an entry in `disks`."""
 
     def __init__(
         self, stack: contextlib.ExitStack, make: Make, replicas: int, strict: bool = False,
         cores: Collection[int] = (machine.SERVER_CORE,), other_cores: Collection[int] = (machine.LOAD_CORE,), durable: bool = False,
-        **node_options: Any,
+        launcher: Sequence[str] = (), **node_options: Any,
     ) -> None:  # fmt: skip
         self.stack, self.make, self.strict, self.other_cores = stack, make, strict, other_cores
         options = NODE_OPTIONS | node_options | ({"strict_mode": "yes"} if strict else {})
         self.disks: dict[Server, SickDisk] = {}
-        self.primary = self._start_node(durable, cores=cores, **options)
+        self.primary = self._start_node(durable, cores=cores, launcher=launcher, **options)
         self.nodes = [self.primary]
         for _ in range(replicas):
             self.nodes.append(self._start_node(durable, cores=other_cores, replicaof=f"127.0.0.1 {self.primary.port}", **options))
@@ -78,9 +78,9 @@ class ReplicatedGroup:
         ]
         self.sentinels = [self.stack.enter_context(Sentinel(self.make, lines, cores=self.other_cores)) for _ in range(3)]
 
-    def start_proxy(self) -> Server:
+    def start_proxy(self, **place: Any) -> Server:
         lines = [f"proxy-group {NAME}", *(f"proxy-sentinel 127.0.0.1 {sentinel.port}" for sentinel in self.sentinels)]
-        return self.stack.enter_context(Sentinel(self.make, lines, proxy=True, cores=self.other_cores))
+        return self.stack.enter_context(Sentinel(self.make, lines, proxy=True, cores=self.other_cores, **place))
 
     def wait_until_settled(self) -> None:
         wait_until(self._settled, "the sentinels know the whole group and the replicas are in sync")

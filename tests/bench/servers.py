@@ -12,6 +12,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 
+import harness
 import machine
 
 BIN = pathlib.Path(os.environ.get("HOLDFAST_BIN", machine.ROOT / "build/release/bin")).resolve()
@@ -30,6 +31,8 @@ class Failure(Exception):
 
 def free_port() -> int:
     """A loopback port that no earlier server of this run has had, so that no sentinel or replica still connects to it."""
+    if "HOLDFAST_TEST_PORTS" in os.environ:
+        return harness.free_port()
     while True:
         reservation = socket.socket()
         reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -58,13 +61,13 @@ class Server:
 
     def __init__(
         self, make, patience=20, environment=None, cores=(machine.SERVER_CORE,), load_cores=(machine.LOAD_CORE,), niceness=0,
-        folder=None, **options
+        folder=None, launcher=(), **options
     ):  # fmt: skip
-        """`load_cores`: where its clients run. `folder`: in which it gets one for its files."""
+        """`load_cores`: where its clients run. `folder`: in which it gets one for its files. `launcher`: a command that runs it."""
         self.make, self.port, self.patience = make, free_port(), patience  # seconds until it must answer
         self.environment = {**os.environ, **(environment or {})}
         self.cores, self.load_cores, self.niceness = cores, load_cores, niceness
-        self.place = folder
+        self.place, self.launcher = folder, launcher
         self.options = {k.replace("_", "-"): v for k, v in options.items()}
 
     def command(self) -> list[str | pathlib.Path]:
@@ -82,7 +85,7 @@ class Server:
         self.log = pathlib.Path(self.folder.name) / "log"
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(
-                self.command(), stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, cwd=self.folder.name,
+                [*self.launcher, *self.command()], stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, cwd=self.folder.name,
                 env=self.environment, preexec_fn=machine.pinned_to(self.cores, self.niceness), process_group=0,
             )  # fmt: skip
         self.pid = self.process.pid
