@@ -520,9 +520,13 @@ std::string Membership::info() const {
   for (const auto& [address, at] : holding_) {
     if (env_.clock.now() - at <= kHoldingIsNews) holding.push_back(address);
   }
-  // A copy's sentinels would adopt a follower without entries, and their first order would end its hold.
+  // A copy's sentinels would adopt a follower without entries, and their first order would end its hold. They may read
+  // INFO just before the hold begins, so a follower shows its last source's entries whenever it has no link.
   Identity own = describe();
-  if (own.holding && !own.joined) own.entries = guard_.source_entries();
+  if ((!own.joined || is_unlisted()) && (own.holding || env_.links.link().state != LinkState::connected)) {
+    own.entries = guard_.source_entries();
+    own.inherits = false;
+  }
   std::string text = fmt::format(
       "identity:{}\r\ngroup_id:{}\r\ngroup_epoch:{}\r\ngroup_members:{}\r\nhold_reason:{}\r\nholding_replicas:{}\r\n",
       text_of(own), state_.group ? state_.group->view() : "", state_.epoch, address_list(state_.members),

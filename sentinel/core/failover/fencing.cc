@@ -16,6 +16,7 @@
 #include "sentinel/core/failover/transitions.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/monitored/strict_keepers.h"
+#include "sentinel/core/observation/affiliation.h"
 #include "sentinel/core/observation/node_observer.h"
 #include "sentinel/core/peers/poll.h"
 
@@ -333,7 +334,7 @@ void Fencing::drain(Step& step, MonitoredPrimary& p) {
     failover.promoted = nullptr;
     return enter(step, p, FailoverState::select_slave);
   }
-  if (is_asked(step, p, *p.node, Request::Kind::drain)) return;
+  if (!may_command(*p.node) || is_asked(step, p, *p.node, Request::Kind::drain)) return;
   if (!succession.drained || caught_up) return send(step, p, *p.node, Request::Kind::drain);
   watch_position(step, successor);
 }

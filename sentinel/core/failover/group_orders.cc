@@ -6,6 +6,7 @@
 
 #include "sentinel/core/failover/failover_writer.h"
 #include "sentinel/core/monitored/strict_copies.h"
+#include "sentinel/core/observation/affiliation.h"
 #include "sentinel/core/peers/backing.h"
 #include "sentinel/core/peers/configuration_survey.h"
 #include "sentinel/core/rules/adapter.h"
@@ -67,6 +68,14 @@ bool inherits_entries(const MonitoredPrimary& p, const Node& node) {
   return p.joined && node.info_current && node.info.member && node.info.member->identity.inherits;
 }
 
+// Returns whether only a link to the primary can show that the replica is this group's. A node without an ID accepts any,
+// and an operator may be moving it to another group. A follower with other entries may be about to hold against our
+// primary, and the order would end that hold.
+bool is_known_only_by_link(const MonitoredPrimary& p, const Node& replica) {
+  if (!p.joined) return !group_id_of(replica.info);
+  return replica.is_follower && replica.info.member && replica.info.member->identity.lists_none_of(p.joined->entries);
+}
+
 }  // namespace
 
 GroupTerms GroupOrders::terms_for(const Step& step, const MonitoredPrimary& p, const Node& node) {
@@ -119,11 +128,9 @@ void GroupOrders::give(Step& step, MonitoredPrimary& p) {
   tell(step, p, *p.node, terms);
   if (confirms || !p.group.id) return;
   for (auto& [address, replica] : p.replicas) {
-    const bool is_ours = !replica->belongs_to_other_group && !replica->hearsay && !p.is_primary_itself(*replica);
-    // A node without an ID accepts any, and an operator may be moving it to another group while it has no link.
-    if (!p.group.joined && !group_id_of(replica->info) && !replica->info.link_up) continue;
+    if (p.is_primary_itself(*replica) || (!replica->info.link_up && is_known_only_by_link(p, *replica))) continue;
     // The decision has not taken a replica into account whose INFO is older than the primary's restart.
-    if (!is_ours || !p.follows_primary(*replica) || replica->info_at < p.tenure.since) continue;
+    if (!p.follows_primary(*replica) || replica->info_at < p.tenure.since) continue;
     if (replica->is_follower || inherits_entries(p, *replica) != inherits_entries(p, *p.node)) {
       tell(step, p, *replica, terms_for(step, p, *replica));
     } else {
@@ -134,7 +141,7 @@ void GroupOrders::give(Step& step, MonitoredPrimary& p) {
 
 // Sentinels may know different members, so each reports its list once and does not insist on it.
 void GroupOrders::tell(Step& step, const MonitoredPrimary& p, Node& node, const GroupTerms& terms) {
-  if (!node.info.member || !node.command.up() || !node.info_current || node.s_down || node.info.loading) return;
+  if (!node.info.member || !may_command(node) || !node.info_current || node.s_down || node.info.loading) return;
   if (!Connections::takes_more(node.command)) return;
   RoleChange& change = FailoverWriter::role_change(node);
   if (change.group_told != terms) {

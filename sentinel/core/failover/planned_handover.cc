@@ -114,7 +114,8 @@ void PlannedHandover::give_up(Step& step, MonitoredPrimary& p, std::string why) 
   const auto send = [&](Node& node, Request::Kind kind) {
     return connections_.send(step, node.command, Request{.kind = kind, .renames = p.settings.renames}, p.id);
   };
-  const bool needless = handover.refused && failover.order_given.coordinated;
+  // The abort cannot wait for INFO on a new connection, because a stalled primary must find it when it resumes.
+  const bool needless = (handover.refused && failover.order_given.coordinated) || p.node->belongs_to_other_group;
   if (p.node->command.up() && !needless) handover.order = send(*p.node, Request::Kind::keep_role);
   if (failover.promoted->command.up()) handover.last_look = send(*failover.promoted, Request::Kind::role);
   step.look_again();

@@ -8,6 +8,7 @@
 #include "sentinel/core/failover/primary_switch.h"
 #include "sentinel/core/failover/transitions.h"
 #include "sentinel/core/monitored/group_state.h"
+#include "sentinel/core/observation/affiliation.h"
 #include "sentinel/core/rules/adapter.h"
 
 namespace holdfast::sentinel {
@@ -19,6 +20,7 @@ constexpr Millis kRefusalPatience{2500};  // then another replica is tried, if t
 constexpr Millis kNoReplicaPause{1000};
 constexpr Millis kSlowReplicaWait{1000};
 constexpr Millis kOptionalCatchUp{2000};
+constexpr Millis kIdentificationWait{2000};  // as long as the shortest handover may take
 
 // Returns whether this failover is only for a primary that came back empty, and no replica has more data any longer.
 bool nothing_left_to_save(const MonitoredPrimary& p) {
@@ -153,7 +155,13 @@ void Promotion::select(Step& step, MonitoredPrimary& p) {
   step.notify(Event::failover_state_send_slaveof_noone, p, *best);
 }
 
+// A new connection may lead to another group's primary, so FAILOVER waits for the first INFO on it.
 void Promotion::begin_handover(Step& step, MonitoredPrimary& p) {
+  if (!may_command(*p.node)) {
+    if (p.node->command.up() && !p.node->identified && !step.due(p.failover->state_since + kIdentificationWait)) return;
+    FailoverWriter::failover(p).handover.failure = "the master cannot be reached";
+    return end_handover(step, p);
+  }
   handover_.begin(step, p);
   enter(step, p, FailoverState::wait_promotion);
   step.notify(Event::failover_state_wait_promotion, p, *p.failover->promoted);
@@ -189,7 +197,7 @@ bool Promotion::has_caught_up(Step& step, MonitoredPrimary& p) {
     return true;
   }
   if (copies) failover.state_since = step.now;
-  if (source == nullptr || source->s_down || source->belongs_to_other_group ||
+  if (!may_command(node) || source == nullptr || source->s_down || source->belongs_to_other_group ||
       step.due(failover.state_since + p.settings.failover_timeout)) {
     give_up_on_replica(step, p);
     return false;
@@ -255,7 +263,7 @@ void Promotion::wait(Step& step, MonitoredPrimary& p) {
 void Promotion::complete_handover(Step& step, MonitoredPrimary& p) {
   FailoverWriter::failover(p).handover = Handover{};
   Node& promoted = *p.failover->promoted;
-  if (promoted.command.up() && p.seen_as_primary) orders_.confirm_takeover(step, p, promoted);
+  if (may_command(promoted) && p.seen_as_primary) orders_.confirm_takeover(step, p, promoted);
   put_in_force(step, p);
 }
 
@@ -264,6 +272,7 @@ void Promotion::on_role(Step& step, MonitoredPrimary& p, const Node& node, Reque
   if (failover.promoted != &node || failover.handover.phase == Handover::Phase::none) return;
   if (failover.handover.last_look == request) failover.handover.last_look = 0;
   step.touch(p);
+  if (!may_command(node)) return;  // Another group's primary may have taken the target's address.
   if (reply.type != Reply::Type::array || reply.elements.empty() || reply.elements[0].text != "master") return;
   // After FAILOVER ABORT, the primary may acknowledge writes that the target does not get. If it has handed over after all,
   // its INFO shows that, and the outcome is adopted.

@@ -1,6 +1,7 @@
 #include "sentinel/core/failover/replica_moves.h"
 
 #include "sentinel/core/failover/failover_writer.h"
+#include "sentinel/core/observation/affiliation.h"
 #include "sentinel/core/rules/adapter.h"
 
 namespace holdfast::sentinel {
@@ -59,7 +60,7 @@ void ReplicaMoves::move(Step& step, MonitoredPrimary& p) {
     }
     if (change.reconf == Reconf::inprog && replica.info.waits.disk_is_sick()) continue;  // it syncs when it can
     all_done = false;
-    if (change.reconf != Reconf::none || !replica.command.up() || !replica.info_current) continue;
+    if (change.reconf != Reconf::none || !may_command(replica) || !replica.info_current) continue;
     if (!out_of_time && !change.former_primary && moving >= at_once) continue;
     orders_.follow_primary(step, p, replica);
     change.reconf = Reconf::sent;

@@ -4,6 +4,7 @@
 
 #include "sentinel/core/failover/failover_writer.h"
 #include "sentinel/core/monitored/strict_copies.h"
+#include "sentinel/core/observation/affiliation.h"
 #include "sentinel/core/observation/hearsay.h"
 #include "sentinel/core/observation/node_observer.h"
 #include "sentinel/core/peers/configuration_survey.h"
@@ -43,8 +44,8 @@ void RoleFixer::fix(Step& step, MonitoredPrimary& p) {
     Node& replica = *node;
     RoleChange& change = FailoverWriter::role_change(replica);
     std::optional<Instant>& misplaced_since = change.misplaced_since;
-    if (!misplaced_since || !replica.command.up() || !replica.info_current || !p.can_be_followed_by(replica)) continue;
-    if (replica.hearsay || (!is_sane && !replica.info.strict)) continue;
+    if (!misplaced_since || !may_command(replica) || !replica.info_current || !p.can_be_followed_by(replica)) continue;
+    if (!is_sane && !replica.info.strict) continue;
     const bool as_primary = replica.role_reported == Role::primary;
     const Instant since = *misplaced_since;
     if (p.is_strict() && replica.info.strict) {  // the order has its epoch, so it cannot undo a newer one

@@ -411,8 +411,10 @@ bool MonitoredPrimary::lists_other_members(const NodeInfo& info) const {
   const Identity& identity = info.member->identity;
   const MemberEntries& ours = identity.inherits ? joined->sentinel_entries : joined->entries;
   if (!identity.lists_none_of(ours) || joined->heirs.contains(identity.run)) return false;
-  // A follower may have any entries. The replicas of another group hold if our primary has taken their primary's address.
-  if (!follows_group(info) || identity.holding) return true;
+  // A follower may have any entries. But our primary may have taken the address of another group's, whose replicas hold
+  // only after a handshake. So the address that a process follows counts only once it has accepted a source.
+  const bool has_accepted_source = info.link_up || info.syncing || info.link_down_for;
+  if (!follows_group(info) || identity.holding || !has_accepted_source) return true;
   const Node* source = node_at(info.primary);  // it may be that group's too, at an address that is still listed
   return source != nullptr ? source->belongs_to_other_group : joined->listed_nodes.contains(info.primary);
 }

@@ -135,6 +135,10 @@ bool is_cache_group(const MonitoredPrimary& p) {
 
 }  // namespace
 
+bool may_command(const Node& node) {
+  return node.command.up() && node.identified && !node.belongs_to_other_group && !node.hearsay;
+}
+
 void note_affiliation(Step& step, const MonitoredPrimary& p, Node& replica) {
   const NodeInfo& info = replica.info;
   replica.belongs_to_other_group =

@@ -6,6 +6,10 @@
 
 namespace holdfast::sentinel {
 
+// Returns whether the process on the node's current connection has been identified as a member or a follower. Any other
+// process is only polled. One that refuses INFO, as Redis does during a script, keeps its last affiliation.
+bool may_command(const Node& node);
+
 // Updates Node::belongs_to_other_group after INFO of a replica.
 void note_affiliation(Step& step, const MonitoredPrimary& p, Node& replica);
 

@@ -259,7 +259,8 @@ void NodeObserver::on_ping(Step& step, MonitoredPrimary& p, Node& node, const Pe
   // there is time for one more PING: to fail over from a living primary loses writes.
   const Instant silent_since = unexcused_since(p, node).value_or(step.now);
   const bool almost_down = step.now >= silent_since + p.settings.down_after - 2 * p.ping_period(step.timings);
-  if (reply.is_error() && reply.text.starts_with("BUSY") && almost_down && !node.script_kill_sent) {
+  if (reply.is_error() && reply.text.starts_with("BUSY") && almost_down && !node.script_kill_sent &&
+      may_command(node)) {
     const Request kill{.kind = Request::Kind::script_kill, .renames = p.settings.renames};
     connections_.send(step, node.command, kill, p.id);
     node.script_kill_sent = true;

@@ -17,6 +17,14 @@ class JoinedMemberTest : public MembershipTest {
     start(kPeer);
     load();
   }
+  void restart_as_follower() {
+    config_.group_members.clear();
+    state_.listed_with.clear();
+    state_.members.clear();
+    state_.source_entries = {7};
+    restart();
+    env_.primary_link.state = LinkState::connect;
+  }
   void list(std::string_view members) {
     ASSERT_EQ(order(fmt::format("GROUP {} 4 {} group {}", kGroup.view(), kSavedId.view(), members)), "OK");
   }
@@ -107,6 +115,20 @@ TEST_F(JoinedMemberTest, ARestartedFollowerHoldsAgainstACopyUntilItGetsReplicaof
   EXPECT_FALSE(accepts({source}));
   ASSERT_TRUE(role_.replicaof(kPeer.host, kPeer.port));
   EXPECT_TRUE(accepts({source}));
+}
+
+TEST_F(JoinedMemberTest, AFollowerShowsItsSourcesEntriesBeforeItHolds) {
+  config_.group_name.clear();
+  restart_as_follower();
+  EXPECT_THAT(role_.info(), testing::HasSubstr(";entries=7;"));
+  env_.primary_link.state = LinkState::connected;
+  EXPECT_THAT(role_.info(), testing::Not(testing::HasSubstr(";entries=")));
+}
+
+TEST_F(JoinedMemberTest, AFollowerWithAGroupNameShowsItsSourcesEntriesToo) {
+  config_.priority = 0;
+  restart_as_follower();
+  EXPECT_THAT(role_.info(), testing::HasSubstr(";entries=7;"));
 }
 
 TEST_F(JoinedMemberTest, TheFirstSourceCountsBeforeASyncHasFinished) {
