@@ -163,7 +163,9 @@ class Disk:
         elif kind == TRUNCATE:
             self._state(inode, path).change(value, None)
         elif kind == SYNC_BEGIN:
-            state = self._inodes.get(inode)
+            # A new directory may have the inode number of a deleted file.
+            is_directory = path in self.names and self.names[path] is None
+            state = None if is_directory else self._inodes.get(inode)
             self._syncs[value] = (path, state, state.mark() if state else self._count)
         elif kind in (SYNC_END, SYNC_FAILED):
             self._sync_done(*self._syncs.pop(value), failed=kind == SYNC_FAILED)
