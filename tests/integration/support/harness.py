@@ -164,6 +164,10 @@ class Process:
     def running(self):
         return self.child.poll() is None
 
+    def is_redis_or_valkey(self) -> bool:
+        """Returns false for Holdfast under one of their names, which is a link."""
+        return pathlib.Path(self.argv[0]).resolve().name.startswith(("redis-", "valkey-"))
+
     def log(self):
         return self.log_path.read_text(errors="replace")
 
@@ -330,6 +334,8 @@ class Workspace:
         for process in reversed(sorted(self.processes, key=is_sentinel_or_proxy)):
             if "--proxy" in process.argv and process.running():
                 process.signal(signal.SIGINT)  # After a second signal, a proxy does not wait for its clients to leave.
+            if process.is_redis_or_valkey():
+                process.kill()  # These ignore SIGTERM while they write their first AOF, and their shutdown is not under test.
             try:
                 process.stop()
             except Failure as failure:
