@@ -8,11 +8,13 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
 option(HOLDFAST_JEMALLOC "Link jemalloc (off under the sanitizers)" ON)
+option(HOLDFAST_MERGE_DIRECTORIES "Compile many directories as one unit, which shortens a build from scratch" OFF)
 option(HOLDFAST_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(HOLDFAST_WERROR "Treat GCC's warnings as errors. CI sets this through the environment variable of the same name" OFF)
 if(DEFINED ENV{HOLDFAST_WERROR})
   set_property(CACHE HOLDFAST_WERROR PROPERTY VALUE $ENV{HOLDFAST_WERROR})
 endif()
+option(HOLDFAST_DEVELOPMENT "Make the programs say that they are not optimized for production" OFF)
 set(HOLDFAST_PROFILE "" CACHE STRING "The step of a profile-guided build, generate or use: see deploy/package/guided")
 
 # ccache, told that precompiled headers are safe to cache (the compiler flag -fpch-preprocess is the other half).
@@ -76,33 +78,62 @@ set(profile_generate -fprofile-generate)
 # What the training has not reached is optimised as always; threads count without locks; warnings depend on the counts.
 set(profile_use -fprofile-use -fprofile-partial-training -fprofile-correction -Wno-missing-profile -Wno-error)
 
-# holdfast_library(<folder> [ASIO] [DEPENDS <folder>...] [LIBRARIES <lib>...])
-# One static library for each source folder, named after it (common/base -> common_base). It links only the folders it
-# names, so a use of any other fails at link time; tests/tidy checks the #include lines against the same arrows.
+# holdfast_unit(<name> [ASIO])
+# With HOLDFAST_MERGE_DIRECTORIES, the libraries that follow are compiled as one translation unit, so that the compiler
+# instantiates the templates in their headers only once. A unit should have at most 20,000 lines, to fit into 2 GB of memory.
+function(holdfast_unit name)
+  if(HOLDFAST_MERGE_DIRECTORIES)
+    add_library(unit_${name} STATIC)
+    set_target_properties(unit_${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+    reuse_precompiled_header(unit_${name} ${ARGN})
+    set(current_unit unit_${name} PARENT_SCOPE)
+  endif()
+endfunction()
+
+function(reuse_precompiled_header target)
+  if("ASIO" IN_LIST ARGN)
+    target_precompile_headers(${target} REUSE_FROM holdfast_pch_asio)
+  else()
+    target_precompile_headers(${target} REUSE_FROM holdfast_pch_std)
+  endif()
+endfunction()
+
+# holdfast_library(<directory> [ASIO] [GENERATED <source>...] [DEPENDS <directory>...] [LIBRARIES <library>...])
+# Adds a static library that is named after its directory (common/base becomes common_base), or an alias of the current unit.
+# It links only the directories that it names, and tests/tidy checks its #include lines against the same list.
 function(holdfast_library folder)
-  cmake_parse_arguments(ARG "ASIO" "" "DEPENDS;LIBRARIES" ${ARGN})
+  cmake_parse_arguments(ARG "ASIO" "" "GENERATED;DEPENDS;LIBRARIES" ${ARGN})
   string(REPLACE "/" "_" name ${folder})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${folder}/*.cc)
   list(FILTER sources EXCLUDE REGEX "/(main|pch)\\.cc$")
-  if(NOT sources)
+  list(APPEND sources ${ARG_GENERATED})
+  if(ARG_GENERATED)  # The linters read the merged units without building anything.
+    set_source_files_properties(${ARG_GENERATED} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ${HOLDFAST_MERGE_DIRECTORIES})
+  endif()
+  set(scope PUBLIC)
+  if(current_unit)
+    add_library(${name} ALIAS ${current_unit})
+    set(name ${current_unit})
+    target_sources(${name} PRIVATE ${sources})
+  elseif(NOT sources)
     add_library(${name} INTERFACE)
     set(scope INTERFACE)
   else()
     add_library(${name} STATIC ${sources})
-    set(scope PUBLIC)
-    if(HOLDFAST_PROFILE AND folder IN_LIST request_path)  # the precompiled headers are of other flags
+    if(HOLDFAST_PROFILE AND folder IN_LIST request_path)  # The precompiled headers were built with other flags.
       target_compile_options(${name} PRIVATE ${profile_${HOLDFAST_PROFILE}})
       target_link_options(${name} INTERFACE $<$<STREQUAL:${HOLDFAST_PROFILE},generate>:-fprofile-generate>)
-    elseif(ARG_ASIO)
-      target_precompile_headers(${name} REUSE_FROM holdfast_pch_asio)
     else()
-      target_precompile_headers(${name} REUSE_FROM holdfast_pch_std)
+      reuse_precompiled_header(${name} ${ARGN})
     endif()
   endif()
   target_link_libraries(${name} ${scope} holdfast_flags ${ARG_LIBRARIES})
   foreach(dependency ${ARG_DEPENDS})
     string(REPLACE "/" "_" dependency ${dependency})
-    target_link_libraries(${name} ${scope} ${dependency})
+    get_target_property(its_unit ${dependency} ALIASED_TARGET)
+    if(NOT its_unit STREQUAL name)
+      target_link_libraries(${name} ${scope} ${dependency})
+    endif()
   endforeach()
 endfunction()
 

@@ -1,6 +1,7 @@
+holdfast_unit(common)
 holdfast_library(common/base)
 set_source_files_properties(base/version.cc PROPERTIES COMPILE_DEFINITIONS
-  "HOLDFAST_COMMIT=\"${HOLDFAST_COMMIT}\";HOLDFAST_VERSION=\"${PROJECT_VERSION}\"")
+  "HOLDFAST_COMMIT=\"${HOLDFAST_COMMIT}\";HOLDFAST_VERSION=\"${PROJECT_VERSION}\";HOLDFAST_DEVELOPMENT=$<BOOL:${HOLDFAST_DEVELOPMENT}>")
 holdfast_library(common/memory DEPENDS common/base)
 holdfast_library(common/time)
 holdfast_library(common/quorum DEPENDS common/base)
@@ -14,18 +15,19 @@ holdfast_library(common/config DEPENDS common/base common/fs common/log common/a
 holdfast_library(common/hello DEPENDS common/base common/time)
 holdfast_library(common/link DEPENDS common/base common/time common/resp)
 holdfast_library(common/metrics DEPENDS common/base LIBRARIES prometheus-cpp::core)
+
+holdfast_unit(common_io ASIO)
 holdfast_library(common/net ASIO DEPENDS common/base common/time common/log common/resp LIBRARIES uring)
 holdfast_library(common/tls ASIO DEPENDS common/base common/memory common/time common/log common/process common/config
                  common/net LIBRARIES OpenSSL::SSL)
 holdfast_library(common/http ASIO DEPENDS common/base common/memory common/time common/log common/process common/net
                  LIBRARIES nlohmann_json::nlohmann_json)
-holdfast_library(common/page DEPENDS common/base common/time common/metrics common/http)
 set(page_assets ${CMAKE_CURRENT_BINARY_DIR}/page/assets.cc)
 add_custom_command(OUTPUT ${page_assets}
                    COMMAND ${CMAKE_COMMAND} -D FOLDER=${CMAKE_CURRENT_SOURCE_DIR}/page -D OUTPUT=${page_assets} -P
                            ${CMAKE_CURRENT_SOURCE_DIR}/page/embed.cmake
                    DEPENDS page/embed.cmake page/page.css page/page.js page/page.svg)
-target_sources(common_page PRIVATE ${page_assets})
+holdfast_library(common/page GENERATED ${page_assets} DEPENDS common/base common/time common/metrics common/http)
 # session/ is a client without its socket, server/ has the connections, and handlers/ the commands of both binaries.
 holdfast_library(common/session DEPENDS common/base common/memory common/time common/resp common/access common/net)
 holdfast_library(common/server ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp

@@ -1,3 +1,11 @@
+find_path(LZF_INCLUDE_DIR lzf.h PATH_SUFFIXES liblzf REQUIRED)  # Debian puts the header in a subdirectory.
+add_library(holdfast_lzf INTERFACE)
+target_include_directories(holdfast_lzf SYSTEM INTERFACE ${LZF_INCLUDE_DIR})
+target_link_libraries(holdfast_lzf INTERFACE lzf)
+
+add_compile_definitions(XXH_NO_INLINE_HINTS=1)  # With -Og, GCC fails to inline the functions that xxHash would force it to.
+
+holdfast_unit(node_values)
 holdfast_library(node/types DEPENDS common/base common/memory LIBRARIES zstd)
 # json/ stores documents and json/path selects values in them. Neither knows keys or RESP.
 holdfast_library(node/json DEPENDS common/base common/memory node/types)
@@ -8,6 +16,8 @@ holdfast_library(node/scripting/lua DEPENDS common/base LIBRARIES luajit-5.1)
 holdfast_library(node/scripting/library DEPENDS common/base common/time common/resp node/scripting/lua
                  LIBRARIES OpenSSL::Crypto)
 holdfast_library(node/scripting DEPENDS common/base common/resp node/scripting/lua node/scripting/library)
+
+holdfast_unit(node_keyspace)
 # cluster/ is pure: the bus's messages, the machine that decides, and the redirections; io/ drives it.
 holdfast_library(node/cluster/slots DEPENDS common/base)
 holdfast_library(node/cluster/wire DEPENDS common/base node/cluster/slots)
@@ -21,11 +31,11 @@ holdfast_library(node/collections DEPENDS common/base common/memory node/types n
 holdfast_library(node/proxy DEPENDS common/memory common/time common/quorum common/link)
 # sites/ is pure: merging and membership for active-active replication. Its subdirectories connect it to the engine.
 holdfast_library(node/sites DEPENDS common/base common/time common/log common/link)
+
+holdfast_unit(node_storage)
 # formats/ reads and writes the bytes of RDB files and AOFs; snapshot/ and persistence/ decide what is written, and when.
 holdfast_library(node/formats/primitives DEPENDS common/base common/memory common/fs common/resp node/types
-                 LIBRARIES isal lzf)
-find_path(LZF_INCLUDE_DIR lzf.h PATH_SUFFIXES liblzf REQUIRED)  # Debian puts the header in a subdirectory.
-target_include_directories(node_formats_primitives SYSTEM PUBLIC ${LZF_INCLUDE_DIR})
+                 LIBRARIES isal holdfast_lzf)
 holdfast_library(node/formats/values DEPENDS common/base node/types node/json node/keyspace node/collections
                  node/formats/primitives)
 holdfast_library(node/formats/sites DEPENDS common/base node/types node/keyspace node/collections node/sites
@@ -53,6 +63,8 @@ holdfast_library(node/role DEPENDS common/base common/time common/quorum common/
 holdfast_library(node/cluster/role DEPENDS node/cluster/core node/cluster/routing node/replication node/role)
 holdfast_library(node/cluster DEPENDS node/cluster/slots node/cluster/wire node/cluster/core node/cluster/routing
                  node/cluster/role)
+
+holdfast_unit(node_engine)
 holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
 holdfast_library(node/tracking DEPENDS common/base common/time common/command common/session common/server
                  node/cluster/slots node/keyspace)
@@ -81,6 +93,8 @@ holdfast_library(node/sites/replay DEPENDS common/base common/log node/keyspace 
 holdfast_library(node/links DEPENDS common/base common/log common/access common/hello common/server common/handlers
                  common/time common/link common/memory common/session node/scripting node/replication node/proxy
                  node/engine common/command)
+
+holdfast_unit(node_commands)
 holdfast_library(node/commands/support DEPENDS common/base node/types node/collections node/formats/rdb node/engine)
 set(command_families strings keys lists hashes sets sorted_sets streams bloom transactions scripting server cluster)
 list(TRANSFORM command_families PREPEND node/commands/)
@@ -94,6 +108,8 @@ endforeach()
 holdfast_library(node/commands/json DEPENDS common/base common/resp common/command common/handlers node/types node/json
                  node/json/path node/collections node/engine node/commands/support)
 holdfast_library(node/commands DEPENDS common/server common/handlers node/engine node/commands/json ${command_families})
+
+holdfast_unit(node_io ASIO)
 holdfast_library(node/io/background ASIO DEPENDS common/memory common/time common/log common/process common/net
                  node/types node/keyspace node/eviction node/background node/engine)
 holdfast_library(node/io/persistence ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp

@@ -141,6 +141,7 @@ int serve(node::NodeOptions& options, config::Registry& registry, const std::str
   report_version(options.redis_version);
   log::warning("Holdfast {} (Redis {}), commit={}, bits=64, pid={}, just started", holdfast_version(), kRedisVersion,
                build_commit(), ::getpid());
+  process::warn_of_development_build();
   for (const std::string& warning : warnings) log::warning("{}", warning);
   if (config_file.empty() && options.others.variables.empty() && options.state_dir.empty()) {
     log::warning(
@@ -204,8 +205,8 @@ int main(int argc, char** argv) {
   node::add_node_rows(registry, options);
   switch (line->mode) {
     case config::Mode::version:
-      fmt::print("Redis server v={} sha={}:0 malloc=jemalloc bits=64 holdfast={}\n", kRedisVersion, build_commit(),
-                 holdfast_version());
+      fmt::print("Redis server v={} sha={}:0 malloc=jemalloc bits=64 holdfast={}{}\n", kRedisVersion, build_commit(),
+                 holdfast_version(), build_label());
       return 0;
     case config::Mode::help:
       fmt::print("{}",

@@ -1,5 +1,6 @@
 # model/ has the words that all parts share; core/ decides and is pure; state/ keeps votes and epochs on disk; commands/
 # answers clients; io/ owns sockets and timers.
+holdfast_unit(sentinel_core)
 holdfast_library(sentinel/model DEPENDS common/base common/time common/quorum common/hello)
 holdfast_library(sentinel/core/rules DEPENDS common/base common/time common/quorum common/hello sentinel/model)
 holdfast_library(sentinel/core/monitored DEPENDS common/base common/time common/quorum sentinel/model sentinel/core/rules)
@@ -18,6 +19,8 @@ holdfast_library(sentinel/core/joining DEPENDS common/base common/quorum sentine
 holdfast_library(sentinel/core DEPENDS common/base common/time common/hello sentinel/model sentinel/core/rules
                  sentinel/core/monitored sentinel/core/links sentinel/core/observation sentinel/core/peers
                  sentinel/core/detection sentinel/core/failover sentinel/core/joining)
+
+holdfast_unit(sentinel_io ASIO)
 holdfast_library(sentinel/options DEPENDS common/base common/fs common/config sentinel/model)
 holdfast_library(sentinel/state DEPENDS common/base common/fs common/config common/hello sentinel/model)
 holdfast_library(sentinel/metrics DEPENDS common/base common/time common/metrics common/http sentinel/model)
@@ -33,6 +36,8 @@ holdfast_library(sentinel/io ASIO DEPENDS common/base common/time common/fs comm
 # start/ has the steps of starting the process that a sentinel and the proxy share.
 holdfast_library(sentinel/start DEPENDS common/base common/fs common/log common/process common/config common/tls
                  common/http)
+
+holdfast_unit(proxy ASIO)
 # The proxy (--proxy) uses nothing of the sentinel's core. Its own core/ decides and is pure, and its io/ owns the sockets.
 holdfast_library(sentinel/proxy/core DEPENDS common/base common/time common/resp common/link)
 holdfast_library(sentinel/proxy DEPENDS common/base common/time common/config common/metrics common/http common/page

@@ -84,8 +84,9 @@ So is an environment variable such as HOLDFAST_SENTINEL_PORT=26380.
 }
 
 void print_version() {
-  print(stdout, fmt::format("Redis server v={} sha={}:0 malloc=libc bits={} build={} (holdfast-sentinel {})\n",
-                            kRedisVersion, build_commit(), sizeof(void*) * 8, build_commit(), holdfast_version()));
+  print(stdout,
+        fmt::format("Redis server v={} sha={}:0 malloc=libc bits={} build={} (holdfast-sentinel {}){}\n", kRedisVersion,
+                    build_commit(), sizeof(void*) * 8, build_commit(), holdfast_version(), build_label()));
 }
 
 std::string executable_path() {
@@ -294,6 +295,7 @@ int run(Configuration& configuration, const config::CommandLine& line) {
   log::warning("oO0OoO0OoO0Oo Redis is starting oO0OoO0OoO0Oo");
   log::warning("Redis version={}, bits={}, commit={}, modified=0, pid={}, just started (Holdfast {})", kRedisVersion,
                sizeof(void*) * 8, build_commit(), ::getpid(), holdfast_version());
+  process::warn_of_development_build();
   log::warning("Configuration loaded");
   for (const std::string& warning : config::start_warnings(configuration.report)) log::warning("{}", warning);
   for (const config::ConfigError& line : configuration.ignored) log::warning("'{}' is {}", line.text, line.reason);

@@ -9,6 +9,10 @@ namespace holdfast {
 
 std::string_view holdfast_version() { return HOLDFAST_VERSION; }
 std::string_view build_commit() { return HOLDFAST_COMMIT; }
+bool is_development_build() { return HOLDFAST_DEVELOPMENT != 0; }
+std::string_view build_label() {
+  return is_development_build() ? " (development build, not for production or benchmarks)" : "";
+}
 
 namespace {
 

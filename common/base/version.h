@@ -20,4 +20,9 @@ void report_version(const std::string& version);
 std::string_view holdfast_version();
 std::string_view build_commit();  // eight hexadecimal digits
 
+// Returns whether this build was made for the demo, the tests or debugging, and is therefore too slow to deploy.
+bool is_development_build();
+// Returns what --version appends to its line, which is nothing in an optimized build.
+std::string_view build_label();
+
 }  // namespace holdfast

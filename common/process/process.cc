@@ -202,6 +202,12 @@ void ask_for_time() {
   notify_systemd("EXTEND_TIMEOUT_USEC=300000000\n");
 }
 
+void warn_of_development_build() {
+  if (!is_development_build()) return;
+  log::warning(
+      "This is a development build, which is much slower than a release. For production or benchmarks, use the package or build with `cmake --preset release`.");
+}
+
 void set_up_signals() {
   // A filter's SIGSYS cannot be caught, so it must be avoided.
   if (const auto avoided = probe_optional_calls(); !avoided.empty()) {

@@ -42,6 +42,9 @@ void notify_systemd(std::string_view state);
 // there is progress; it sends one message every five seconds at most.
 void ask_for_time();
 
+// Logs a warning if this is a development build, so that it is not deployed or benchmarked by mistake.
+void warn_of_development_build();
+
 // Ignores SIGPIPE and SIGHUP. A crash prints its location and the build, then ends the process by the signal.
 void set_up_signals();
 

@@ -17,6 +17,10 @@ set(CPACK_PACKAGE_VERSION ${PROJECT_VERSION})
 if(HOLDFAST_COMMIT_TIME)
   string(APPEND CPACK_PACKAGE_VERSION +git${HOLDFAST_COMMIT_TIME})
 endif()
+# CI packs a development build to test the units and maintainer scripts. Any real package of the same commit replaces it.
+if(HOLDFAST_DEVELOPMENT)
+  string(APPEND CPACK_PACKAGE_VERSION ~development)
+endif()
 
 set(CPACK_DEBIAN_HOLDFAST_PACKAGE_NAME holdfast)
 set(CPACK_DEBIAN_HOLDFAST_PACKAGE_SECTION database)

@@ -7,7 +7,6 @@
 #include "node/json/text.h"
 
 #define XXH_INLINE_ALL
-#define XXH_NO_INLINE_HINTS 1  // With -Og, GCC fails to inline the functions that xxHash would force it to.
 #include <xxhash.h>
 
 namespace holdfast::node::json {

@@ -14,6 +14,7 @@ sys.path.insert(0, str(harness.ROOT / "tests/tidy"))
 import changes  # noqa: E402
 import clang_tidy  # noqa: E402
 import lint_record  # noqa: E402
+import merged_names  # noqa: E402
 
 pytestmark = pytest.mark.ours
 FUNCTIONS = "".join(f"int function_{i}() {{ return {i}; }}\n" for i in range(10))
@@ -132,3 +133,12 @@ def test_clang_tidy_reports_only_the_given_lines(repository, capsys):
     assert len(findings) == 2, findings
     assert "a.cc:2:" in findings[0] and "clang-analyzer-core.NullDereference" in findings[0]
     assert "a.h:2:" in findings[1] and "modernize-use-nullptr" in findings[1]
+
+
+def test_a_local_name_that_changes_the_meaning_of_a_later_file_is_found(repository: Repository) -> None:
+    shared = "constexpr int kSet = 8; struct Shape {}; namespace node { int twice(long); }\n"
+    repository.write("a.cc", "namespace node { namespace { constexpr int kSet = 1; struct Shape {}; int twice(int) { return kSet; } } }\n")
+    repository.write("b.cc", "namespace node {\nint flags = kSet;\nShape shape;\nint four = twice(2);\n}\n")
+    for order, lines in (("ab", ["2", "3", "4"]), ("ba", [])):
+        repository.write("unit.cc", shared + "".join(f'#include "{name}.cc"\n' for name in order))
+        assert [leak.split(":")[1] for leak in merged_names.leaks(repository.root / "unit.cc", ["-std=c++23"])] == lines

@@ -6,6 +6,7 @@
   homes       clocks, random numbers, files and threads only where they live
   private     no C++ file includes a library's `detail`, `impl`, `internal` or `bits` headers, or names its private namespaces
   headers     each header compiles alone: its .cc includes it first (the build proves the rest), or it is compiled here
+  merged      no file uses a name from another file's unnamed namespace when the dev build compiles them together
   docs        each path that README.md and docs/ name exists, and each heading that they link to
   skips       tests/yardstick/README.md shows the skips of the public suite that tests/yardstick/skips.txt lists
   words       no unfinished-work marks, no paths of somebody's machine
@@ -25,6 +26,7 @@ import subprocess
 import sys
 import tempfile
 
+import merged_names
 import private_names
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -87,6 +89,7 @@ def declared_folders():
         for variable, loop_list in re.findall(r"foreach\((\w+) \$\{(\w+)\}\)", text):
             lists[variable] = lists[loop_list]
         for call in re.findall(r"holdfast_library\(([^)]*)\)", text):
+            call = re.sub(r" GENERATED \S+", "", call)
             words = [word for item in call.split()
                      for word in (lists[item[2:-1]] if item.startswith("${") else [item])]
             first = call.split()[0]
@@ -280,7 +283,7 @@ def check_types():
 RULES = {
     "arrows": check_arrows, "homes": check_homes, "docs": check_docs, "skips": check_skips, "words": check_words, "sizes": check_sizes,
     "format": check_format, "types": check_types, "private": check_private,
-    "headers": check_headers,
+    "headers": check_headers, "merged": lambda: merged_names.check(ROOT),
 }
 
 

@@ -15,6 +15,7 @@ import tempfile
 
 PROGRAM = "clang-tidy-19"  # Older versions cannot parse std::expected.
 COMPILER = "clang++-19"  # The package of clang-tidy depends on it.
+BUILD = "build/tidy"  # This is only configured, never built.
 FILES_PER_UNIT = 40
 # Together these make a translation unit about five times faster. The first leaves out templates that nothing instantiates,
 # and the others keep the static analyzer from following calls deep into the libraries.
@@ -22,9 +23,9 @@ FOR_SPEED = ["-fdelayed-template-parsing", "-Xclang", "-analyzer-config", "-Xcla
 
 
 def compiler_flags(root: pathlib.Path) -> list[str]:
-    """Returns the language standard, and every definition and include path that the release build uses."""
-    build = root / "build/tidy"  # This is only configured, never built.
-    subprocess.run(["cmake", "--preset", "release", "-B", build], cwd=root, stdout=subprocess.DEVNULL, check=True)
+    """Returns the language standard, and every definition and include path that the dev build uses."""
+    build = root / BUILD
+    subprocess.run(["cmake", "--preset", "dev", "-B", build], cwd=root, stdout=subprocess.DEVNULL, check=True)
     flags = set()
     for entry in json.loads((build / "compile_commands.json").read_text()):
         words = shlex.split(entry["command"].replace("-isystem ", "-isystem"))

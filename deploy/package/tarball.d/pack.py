@@ -73,6 +73,8 @@ def pack(binaries: Path, output: Path) -> Path:
     """Returns the path of the new tarball, which appears only after all checks have passed."""
     for program in PROGRAMS:
         check_symbol_versions(binaries / program)
+        if "development build" in run(binaries / program, "--version"):
+            raise PackError(f"{binaries / program} is a development build. Unset HOLDFAST_BIN to pack optimized programs.")
     name = f"holdfast-{version_of(binaries / 'holdfast-node')}-linux-{platform.machine()}"
     with tempfile.TemporaryDirectory(dir=output) as scratch:
         tree = Path(scratch, name)

@@ -46,7 +46,7 @@ void propagate_set(Call& call, std::string_view key, const std::vector<SetField>
 
 namespace {
 
-constexpr int64_t kNoField = -2, kNotSet = 0, kSet = 1, kFieldDeleted = 2, kWithout = -1;
+constexpr int64_t kNoField = -2, kExpiryNotSet = 0, kExpirySet = 1, kFieldDeleted = 2, kWithout = -1;
 
 void reply_all(Call& call, size_t count, int64_t code) {
   call.reply.array(count);
@@ -71,7 +71,7 @@ void expire_fields(Call& call, ExpiryUnit unit) {
       if (!present) continue;
       const bool expiring = present->expires_ms != HashObject::kNoExpiry;
       if (!conditions.allow(expiring ? std::optional<int64_t>(present->expires_ms) : std::nullopt, *expires_ms)) {
-        codes[i] = kNotSet;
+        codes[i] = kExpiryNotSet;
       } else if (over) {
         hash.erase(field);
         changes.deleted.push_back(field);
@@ -79,7 +79,7 @@ void expire_fields(Call& call, ExpiryUnit unit) {
       } else {
         hash.set_expiry(field, *expires_ms);
         changes.expiring.push_back(field);
-        codes[i] = kSet;
+        codes[i] = kExpirySet;
       }
     }
     return changes.count();
@@ -144,8 +144,8 @@ void hpersist(Call& call) {
       const std::string_view field = fields->at(call, i);
       const auto present = hash.find(field, scratch, call.keys.hidden_before_ms());
       if (!present) continue;
-      codes[i] = present->expires_ms == HashObject::kNoExpiry ? kWithout : kSet;
-      if (codes[i] != kSet) continue;
+      codes[i] = present->expires_ms == HashObject::kNoExpiry ? kWithout : kExpirySet;
+      if (codes[i] != kExpirySet) continue;
       hash.set_expiry(field, HashObject::kNoExpiry);
       changes.persisted.push_back(field);
     }

@@ -1,5 +1,5 @@
 // The codec table has one row for each value type. RDB files, DUMP payloads, AOF bases, snapshots and DEBUG DIGEST know a
-// type only through its row. See "Add a value type" in docs/CONTRIBUTING.md.
+// type only through its row. See "Add a value type" in docs/extending.md.
 //
 // Readers trust nothing, whatever sanitize-dump-payload says: they check a block to its last byte before an object takes
 // it over, treat a repeated element as corruption, and never size an allocation by a count. They run on any thread.

@@ -66,6 +66,7 @@ Result<> take_over(Predecessor& predecessor, ProxyServer& server) {
 int run(const Invocation& invocation, const ProxyOptions& options, FileSystem& fs, const config::LoadReport& report) {
   log::warning("Holdfast {} (commit {}) is starting as the proxy for {}, pid={}", holdfast_version(), build_commit(),
                options.group, ::getpid());
+  process::warn_of_development_build();
   for (const std::string& warning : config::start_warnings(report)) log::warning("{}", warning);
   process::set_up_signals();
   const auto signals = receive_signals();
