@@ -1,8 +1,3 @@
-include(GoogleTest)
-
-# CTest asks each binary for its tests first: at idle priority that takes longer than the 5 s of the default.
-set(discovery DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 600)
-
 # One test binary for each folder of tests/unit (it mirrors the source tree) and one for each simulator. A folder's tests
 # link the library of the same name; what else they need is named here.
 file(GLOB test_folders CONFIGURE_DEPENDS LIST_DIRECTORIES true ${CMAKE_CURRENT_SOURCE_DIR}/unit/*/*)
@@ -51,35 +46,40 @@ foreach(folder ${test_folders})
   if(name STREQUAL "common_memory" AND HOLDFAST_JEMALLOC)
     target_link_libraries(test_${name} PRIVATE jemalloc)  # the account under test is jemalloc's
   endif()
-  gtest_discover_tests(test_${name} ${discovery} TEST_PREFIX ${name}.)
   list(APPEND unit_tests test_${name})
 endforeach()
 
 add_subdirectory(simulation)
 add_subdirectory(fuzz)
 
-# Everything that the tests with real processes start.
-add_custom_target(programs DEPENDS holdfast-node holdfast-sentinel faulty_disk faulty_clock bench_floor bench_fake_nodes
-                  bench_load bench_stall bench_slow_fsync)
+# The tests with real processes start these programs. Those of tests/run need only the first set.
+add_custom_target(servers DEPENDS holdfast-node holdfast-sentinel faulty_disk faulty_clock)
+add_custom_target(programs DEPENDS servers bench_floor bench_fake_nodes bench_load bench_stall bench_slow_fsync)
 
-# test_set(<name> <test binary>... [WITH <target>...])
-# Adds a target that builds these, and lists the test binaries in <name>.txt for tests/support/unit_tests.py.
-function(test_set name)
-  cmake_parse_arguments(ARG "" "" "WITH" ${ARGN})
-  add_custom_target(${name} DEPENDS ${ARG_UNPARSED_ARGUMENTS} ${ARG_WITH})
-  list(JOIN ARG_UNPARSED_ARGUMENTS "\n" lines)
-  file(WRITE ${CMAKE_BINARY_DIR}/${name}.txt "${lines}\n")
+# test_set(<target> <label> <test binary>...)
+# Adds a target that builds these binaries, and gives them a label for `ctest -L`. Each binary is one test, because under the
+# sanitizers, starting a process costs more than most of its cases do.
+function(test_set target label)
+  add_custom_target(${target} DEPENDS ${ARGN})
+  foreach(binary ${ARGN})
+    if(NOT TEST ${binary})
+      set(directory ${CMAKE_CURRENT_BINARY_DIR}/scratch/${binary})
+      file(MAKE_DIRECTORY ${directory})
+      add_test(NAME ${binary} COMMAND ${binary} --gtest_brief=1 WORKING_DIRECTORY ${directory})
+      set_tests_properties(${binary} PROPERTIES TIMEOUT 1800)
+    endif()
+    set_property(TEST ${binary} APPEND PROPERTY LABELS ${label})
+  endforeach()
 endfunction()
 
-test_set(unit_tests ${unit_tests} test_fuzz_replay)
-test_set(simulators test_simulation test_replication_simulation test_cluster_simulation test_strict_simulation
+test_set(unit_tests unit ${unit_tests} test_fuzz_replay)
+test_set(simulators simulator test_simulation test_replication_simulation test_cluster_simulation test_strict_simulation
          test_group_simulation test_proxy_simulation test_sites_simulation test_site_groups_simulation)
 list(REMOVE_ITEM unit_tests test_tests_bench)
-test_set(asan_unit_tests ${unit_tests})
-test_set(asan_tests test_fuzz_replay WITH holdfast-node holdfast-sentinel faulty_disk faulty_clock)
+test_set(asan_tests asan ${unit_tests})
 # Threads meet in these directories. A snapshot's thread also reads the values of node/types and node/collections.
-test_set(tsan_tests test_common_http test_common_server test_common_tls test_node_types test_node_collections
-         test_node_json test_node_formats test_node_snapshot test_node_persistence test_node_io WITH holdfast-node)
+test_set(tsan_tests tsan test_common_http test_common_server test_common_tls test_node_types test_node_collections
+         test_node_json test_node_formats test_node_snapshot test_node_persistence test_node_io)
 
 # Preloaded into nodes by the tests of crashes and failing disks. Never sanitized: it runs before the sanitizers' own start.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/disk_shim/*.cc)

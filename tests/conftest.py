@@ -25,21 +25,34 @@ SLOW_FILES = (
 
 def pytest_addoption(parser):
     parser.addoption("--kind", choices=[harness.HOLDFAST, harness.REDIS], default=harness.HOLDFAST)
+    parser.addoption("--tier", choices=["quick", "ci"], help="run only the cases of tests/run, or only those that CI adds to them")
+    parser.addoption("--no-skips", action="store_true", help="count a skipped test as a failure")
+    parser.addoption("--repeat", type=int, default=1, metavar="N", help="run each test N times, all of which must pass")
     parser.addoption("--part", default="1/1", metavar="K/N", help="divide the tests into N parts, and run only part K")
 
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "ours: needs something that only Holdfast has")
     config.addinivalue_line("markers", "jemalloc: depends on how jemalloc uses memory, so it is skipped with other allocators")
-    config.addinivalue_line("markers", "ci: runs only in CI and in the long tier")
-    config.addinivalue_line("markers", "long: runs only in the long tier")
+    config.addinivalue_line("markers", "quick: runs in tests/run, so it needs neither root nor the packages of CI")
+    config.addinivalue_line("markers", "ci: is slow and shares no fixture, so CI runs it in a step of its own")
+    config.addinivalue_line("markers", "timing: can fail on a saturated machine, so it runs with two workers and no compiler")
+    config.addinivalue_line("markers", "long: runs only in the release gate and in the search")
     config.addinivalue_line("markers", "undivided: depends on other tests of its file, so --part puts all of them in part 1")
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    if (repeats := metafunc.config.getoption("--repeat")) > 1:
+        metafunc.fixturenames.append("_repetition")
+        metafunc.parametrize("_repetition", range(repeats))
 
 
 def pytest_collection_modifyitems(config, items):
     items.sort(key=lambda item: SLOW_FILES.index(item.path.name) if item.path.name in SLOW_FILES else len(SLOW_FILES))
     part, parts = map(int, config.getoption("--part").split("/"))
-    wanted = [item for index, item in enumerate(filter(tiers.includes, items))
+    included = [item for item in items if tiers.includes(item, config.getoption("--tier"))]
+    wanted = [item for index, item in enumerate(included)
               if part == (1 if item.get_closest_marker("undivided") else index % parts + 1)]
     config.hook.pytest_deselected(items=list(set(items) - set(wanted)))
     items[:] = wanted
@@ -72,7 +85,10 @@ def _only_with_jemalloc(request: pytest.FixtureRequest) -> None:
 def pytest_runtest_makereport(item, call):
     outcome = yield
     item.stash.setdefault(_FAILED, False)
-    if outcome.get_result().failed:
+    report = outcome.get_result()
+    if report.skipped and item.config.getoption("--no-skips"):
+        report.outcome, report.longrepr = "failed", f"This test is required, but it was skipped: {call.excinfo.value}"
+    if report.failed:
         item.stash[_FAILED] = True
 
 

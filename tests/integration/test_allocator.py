@@ -4,7 +4,7 @@ import pytest
 
 from harness import Workspace
 
-pytestmark = pytest.mark.ours
+pytestmark = [pytest.mark.quick, pytest.mark.ours]
 
 
 @pytest.mark.jemalloc

@@ -67,6 +67,7 @@ def test_names_of_the_file_and_its_folder(space):
     assert space.node("node").client().get("key") == "value"
 
 
+@pytest.mark.quick
 def test_is_switched_on_and_off_while_clients_write(space):
     node = space.node("node", 'save ""\n')
     client = node.client()
@@ -104,6 +105,7 @@ def test_switched_on_a_moment_before_the_end_it_is_whole(space):
 
 
 @pytest.mark.parametrize("policy", ["always", "everysec", "no"])
+@pytest.mark.quick
 def test_each_policy_keeps_what_the_process_wrote(space, policy):
     node = space.node("node", PLAIN + f"appendfsync {policy}\n")
     client = node.client()
@@ -114,6 +116,7 @@ def test_each_policy_keeps_what_the_process_wrote(space, policy):
     assert [client.get(f"key:{i}") for i in range(100)] == [str(i) for i in range(100)]
 
 
+@pytest.mark.quick
 def test_rewrites_itself_when_it_has_grown_by_the_percentage(space):
     node = space.node("node", PLAIN + "auto-aof-rewrite-percentage 100\nauto-aof-rewrite-min-size 32kb\n")
     client = node.client()
@@ -275,6 +278,7 @@ def test_a_dump_may_be_saved_during_a_rewrite(space):
 
 
 @pytest.mark.parametrize("preamble, suffix", [("yes", "rdb"), ("no", "aof")])
+@pytest.mark.quick
 def test_base_is_an_rdb_or_commands(space, preamble, suffix):
     node = space.node("node", PLAIN + f"aof-use-rdb-preamble {preamble}\n")
     client = node.client()
@@ -288,6 +292,7 @@ def test_base_is_an_rdb_or_commands(space, preamble, suffix):
     assert space.node("node").client().get("key") == "value"
 
 
+@pytest.mark.quick
 def test_timestamps_are_annotated_when_asked_for(space):
     node = space.node("node", PLAIN)
     client = node.client()
@@ -304,6 +309,7 @@ def test_timestamps_are_annotated_when_asked_for(space):
     assert space.node("node").client().get("key") == "2"
 
 
+@pytest.mark.quick
 def test_a_torn_tail_is_cut_off_only_when_that_is_allowed(space):
     node = space.node("node", PLAIN)
     node.client().set("whole", "1")
@@ -476,6 +482,7 @@ def test_what_a_failed_log_does_not_take_holds_no_reply_back(disk):
 # --- WAITAOF.
 
 
+@pytest.mark.quick
 def test_waitaof_counts_this_nodes_and_its_replicas_files(space):
     primary = space.node("primary", PLAIN + "repl-diskless-sync-delay 0\n")
     replica = space.node("replica", f"{PLAIN}replicaof 127.0.0.1 {primary.port}\n")

@@ -84,6 +84,7 @@ MALFORMED = {
 
 
 @pytest.mark.parametrize("what", MALFORMED)
+@pytest.mark.quick
 def test_malformed_requests_get_their_error(server, what):
     sent, expected = MALFORMED[what]
     with server.client() as bystander, Raw(server.port) as raw:
@@ -148,6 +149,7 @@ def test_random_mutations_of_valid_requests(server):
         assert bystander.ping()
 
 
+@pytest.mark.quick
 def test_a_slow_client_harms_nobody(server):
     request = b"*2\r\n$4\r\nPING\r\n$5\r\nhello\r\n"
     with server.client() as bystander, Raw(server.port) as slow:
@@ -166,6 +168,7 @@ def test_a_slow_client_harms_nobody(server):
         assert slow.read_line() == b"$5\r\n" and slow.read_line() == b"hello\r\n"
 
 
+@pytest.mark.quick
 def test_an_announced_bulk_is_not_allocated_before_it_comes(space):
     node = space.node("node", "save \"\"\n")
     before = node.info("memory")["used_memory"]
@@ -180,6 +183,7 @@ def test_an_announced_bulk_is_not_allocated_before_it_comes(space):
         assert client.set("k", "v")
 
 
+@pytest.mark.quick
 def test_one_too_many_clients_is_told_so(space):
     node = space.node("node", "save \"\"\nmaxclients 5\n")
 
@@ -219,6 +223,7 @@ def node_with_append_only_file(space):
     return node, incremental[0]
 
 
+@pytest.mark.quick
 def test_a_torn_append_only_file_loads_without_its_last_command(space):
     node, path = node_with_append_only_file(space)
     os.truncate(path, path.stat().st_size - 3)
@@ -242,6 +247,7 @@ def test_a_torn_append_only_file_is_refused_when_told_so(space):
 
 
 @pytest.mark.parametrize("damage", ["length", "text", "command"])
+@pytest.mark.quick
 def test_a_corrupt_append_only_file_is_refused(space, damage):
     node, path = node_with_append_only_file(space)
     data = bytearray(path.read_bytes())
@@ -271,6 +277,7 @@ def test_a_missing_or_nonsense_manifest_is_refused(space):
     assert "manifest" in again.log().lower()
 
 
+@pytest.mark.quick
 def test_a_corrupt_rdb_is_refused(space):
     node = space.node("node", "save 3600 1\n")
     with node.client() as client:
@@ -309,6 +316,7 @@ NODE_MISTAKES = {
 
 
 @pytest.mark.parametrize("what", NODE_MISTAKES)
+@pytest.mark.quick
 def test_conf_mistakes_of_a_node(space, what):
     text, line, message = NODE_MISTAKES[what]
     path = space.folder / "wrong.conf"
@@ -356,6 +364,7 @@ SENTINEL_MISTAKES = {
 
 
 @pytest.mark.parametrize("what", SENTINEL_MISTAKES)
+@pytest.mark.quick
 def test_conf_mistakes_of_a_sentinel(space, what):
     text, message = SENTINEL_MISTAKES[what]
     path = space.folder / "wrong.conf"

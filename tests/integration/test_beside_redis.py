@@ -1,8 +1,7 @@
 """The same scripts of ordinary operations run on Redis 7.0.15 and on Holdfast, and Holdfast must not end with worse data.
 
 A script records which keys its operator expects to exist at the end, and which not. Holdfast may disappoint only those
-expectations that Redis disappoints too. The fast tier runs the scripts in SHORT, CI adds a share of the others, and the long
-tier runs all.
+expectations that Redis disappoints too. CI runs the scripts in SHORT and a share of the others, and the release gate runs all.
 """
 
 import concurrent.futures

@@ -190,6 +190,7 @@ def test_a_joined_group_names_the_client_behind_the_proxy(space: Workspace) -> N
 
 
 @pytest.mark.parametrize("how", ["pause", long("kill")])
+@pytest.mark.quick
 def test_a_primary_that_dies_while_busy_is_not_waited_for(space: Workspace, how: str) -> None:
     group = start_group(space, down_after_ms=1000)
     with busy_primary(group, FOR_EVER):
@@ -199,6 +200,7 @@ def test_a_primary_that_dies_while_busy_is_not_waited_for(space: Workspace, how:
         time_limit(time.monotonic() - began < 1.5)
 
 
+@pytest.mark.quick
 def test_a_sleeping_primary_is_down(space: Workspace) -> None:
     group = start_group(space, down_after_ms=1000)
     with PlainClient(group.primary.port) as client:

@@ -8,7 +8,7 @@ import pytest
 from harness import Server, Workspace, poll
 from proxies import PlainClient
 
-pytestmark = pytest.mark.ours
+pytestmark = [pytest.mark.quick, pytest.mark.ours]
 
 # systemd's groups @resources and @chown, and two calls that older filters do not know.
 FORBIDDEN = """ioprio_set mbind migrate_pages move_pages nice sched_setaffinity sched_setattr sched_setparam sched_setscheduler

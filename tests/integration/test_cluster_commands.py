@@ -7,7 +7,7 @@ import pytest
 from differential import Bare
 from harness import HOLDFAST, REDIS, free_port, poll
 
-pytestmark = pytest.mark.ours
+pytestmark = [pytest.mark.quick, pytest.mark.ours]
 
 CONF = """save ""
 cluster-enabled yes

@@ -120,6 +120,7 @@ def test_an_empty_primary_waits_for_a_replica_that_starts_late_and_loads_slowly(
     assert served_value([primary, replica]) == "first"
 
 
+@pytest.mark.quick
 def test_a_primary_that_has_lost_its_aof_yields_to_a_replica_that_missed_writes(space):
     cluster, primary, replica = one_replica(space, conf="appendonly yes\n", timeout=600000)
     poll(lambda: "hadKeys" in saved(primary), 10, "it has saved that it has keys")

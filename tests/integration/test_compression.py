@@ -32,6 +32,7 @@ def wait_compressed(node):
     poll(lambda: node.info()["compressed_values"] == KEYS, 60, f"{node.name} has compressed all")
 
 
+@pytest.mark.quick
 def test_it_is_switched_on_in_a_running_node_and_redis_gets_the_same_data(space):
     node = space.node("node", CONF)
     fill(node)

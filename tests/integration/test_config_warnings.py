@@ -7,7 +7,7 @@ import pytest
 from harness import Process, Workspace, free_port, patience
 from proxies import PlainClient
 
-pytestmark = pytest.mark.ours
+pytestmark = [pytest.mark.quick, pytest.mark.ours]
 
 PASSWORD = "q7Vd0kX2pLw9"
 OPEN_USER = "user default on nopass sanitize-payload ~* &* +@all\n"  # as Redis's CONFIG REWRITE writes it

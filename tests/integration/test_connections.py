@@ -15,6 +15,8 @@ import harness
 from differential import Bare
 from harness import SLOW, poll
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture
 def space():

@@ -8,7 +8,7 @@ import pytest
 
 from harness import Workspace, free_port, poll, sanitized
 
-pytestmark = pytest.mark.ours
+pytestmark = [pytest.mark.quick, pytest.mark.ours]
 
 
 @pytest.mark.parametrize("role", ["node", "sentinel", "proxy"])

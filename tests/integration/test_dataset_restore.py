@@ -60,6 +60,7 @@ def start_restore(node):
 
 
 @pytest.mark.parametrize("conf", [RDB, AOF], ids=["rdb", "aof"])
+@pytest.mark.quick
 def test_a_restore_reaches_all_replicas_survives_a_crash_and_can_be_undone(space, conf):
     primary = space.node("primary", conf)
     replicas = [space.node(kind, PLAIN + f"replicaof 127.0.0.1 {primary.port}\n", kind=kind) for kind in (HOLDFAST, REDIS)]
@@ -83,6 +84,7 @@ def test_a_cache_restores_without_writing_its_data(space):
     assert [path.name for path in node.folder.rglob("*.rdb")] == ["backup.rdb"]
 
 
+@pytest.mark.quick
 def test_bad_files_and_paths_change_nothing(space):
     node = space.node("node", RDB)
     back_up_and_spoil(node)
@@ -158,6 +160,7 @@ def test_a_failed_restore_that_empties_the_dataset_leaves_no_functions(space):
     assert node.info("memory")["number_of_libraries"] == 0
 
 
+@pytest.mark.quick
 def test_only_an_administrator_restores_and_only_where_writes_are_accepted(space):
     node = space.node("node", RDB + "user writer on nopass ~* +@write +@read +@connection\n")
     back_up_and_spoil(node)

@@ -51,6 +51,7 @@ def demo(tmp_path):
     assert list(tmp_path.iterdir()) == [] and processes_with(str(tmp_path)) == []
 
 
+@pytest.mark.quick
 def test_says_what_a_failover_costs(demo):
     text = ""
     while "is back" not in text:
@@ -69,6 +70,7 @@ def test_says_what_a_failover_costs(demo):
         assert answer.status == 200
 
 
+@pytest.mark.quick
 def test_two_sites_differ_in_a_partition_and_then_converge(tmp_path: pathlib.Path) -> None:
     environment = dict(os.environ, HOLDFAST_BIN=str(harness.BIN), TMPDIR=str(tmp_path))
     text = subprocess.check_output([harness.ROOT / "deploy/demo", "--sites", "--script"], env=environment, text=True, timeout=300)
@@ -138,7 +140,8 @@ def test_the_build_shows_its_progress_and_fits_into_memory(tmp_path):
     (tmp_path / "CMakeLists.txt").write_text(
         "project(empty NONE)\nadd_custom_target(holdfast-node true)\nadd_custom_target(holdfast-sentinel true)\n")
     script(tmp_path / "nproc", "echo 10000")
-    text = subprocess.check_output(tmp_path / "deploy/demo.d/build", env={"PATH": f"{tmp_path}:{os.environ['PATH']}"}, text=True)
+    command = [tmp_path / "deploy/demo.d/build", "dev", "holdfast-node", "holdfast-sentinel"]
+    text = subprocess.check_output(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"}, text=True)
     gigabytes = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 30
     assert 1 <= int(re.search(r"parallel jobs: (\d+)", text)[1]) <= max(1, gigabytes // 2)
     assert "50%, 1 of 2" in text and "100%, 2 of 2" in text

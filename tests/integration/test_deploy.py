@@ -104,7 +104,7 @@ def test_systemd_accepts_the_units(tmp_path, name):
     assert exposure and float(exposure.group(1)) <= 2.0, said
 
 
-@pytest.mark.skipif(BIN.parent.name != "release", reason="the release build is installed")
+@pytest.mark.skipif(BIN.parent.name not in ("dev", "release", "guided"), reason="this build cannot be installed")
 def test_a_user_installs_to_a_folder_of_their_own(tmp_path):
     """Nothing goes elsewhere, and the links of the installed pages lead to installed files."""
     code, text = run("cmake", "--install", BIN.parent, "--prefix", tmp_path)

@@ -28,6 +28,7 @@ def peers(space):
 
 
 @pytest.mark.parametrize("protocol", [2, 3])
+@pytest.mark.quick
 def test_replies_and_data_are_the_same(peers, protocol):
     ours, theirs = peers
     generator = Generator(SEED * 10 + protocol)
@@ -42,6 +43,7 @@ def test_replies_and_data_are_the_same(peers, protocol):
 
 
 @pytest.mark.parametrize("protocol", [2, 3])
+@pytest.mark.quick
 def test_replies_and_data_of_every_type_are_the_same(peers, protocol):
     ours, theirs = peers
     generator = TypeGenerator(SEED * 10 + protocol)
@@ -64,6 +66,7 @@ def heard(listener):
     return messages
 
 
+@pytest.mark.quick
 def test_keyspace_events_are_the_same(peers):
     listeners = [Bare(peer.port) for peer in peers]
     for listener in listeners:
@@ -130,6 +133,7 @@ def test_the_same_commands_count_as_changes(peers):
         client.close()
 
 
+@pytest.mark.quick
 def test_two_clients_watch_the_same_keys(peers):
     ours, theirs = peers
     generator = Generator(SEED * 10 + 7)
@@ -154,6 +158,7 @@ def test_two_clients_watch_the_same_keys(peers):
 
 
 @pytest.mark.parametrize("no_loop", [False, True])
+@pytest.mark.quick
 def test_invalidations_are_the_same(peers, no_loop):
     """Clients that track what they read or hear all changes, some by way of another; two of them only listen."""
     past, heard, own_ids = [], 0, {}
@@ -243,6 +248,7 @@ LATER = {"hexpire", "hpexpire", "hexpireat", "hpexpireat", "httl", "hpttl", "hex
 LATER_ARITY = {"zrank", "zrevrank"}
 
 
+@pytest.mark.quick
 def test_command_rows_are_the_same(peers):
     ours, theirs = (rows(peer.port) for peer in peers)
     assert len(ours) > 100
@@ -299,6 +305,7 @@ def documented(port):
     return found
 
 
+@pytest.mark.quick
 def test_command_docs_are_the_same_but_for_the_words(peers):
     ours, theirs = (documented(peer.port) for peer in peers)
     wrong = [f"{name}: no summary" for name, fields in ours.items() if not fields.get("summary")]
@@ -316,6 +323,7 @@ def test_command_info_of_unknown_names_is_the_same(peers):
     assert ours == theirs
 
 
+@pytest.mark.quick
 def test_info_has_the_same_fields(peers):
     ours, theirs = (Bare(peer.port) for peer in peers)
     for bare in (ours, theirs):
@@ -368,6 +376,7 @@ def without_times(words):
 
 
 @pytest.mark.parametrize("kind", [Generator, TypeGenerator])
+@pytest.mark.quick
 def test_logs_are_the_same(space, kind):
     """What both write into their append-only files: rewritten commands, MULTI around several effects, nothing for no change."""
     conf = "appendonly yes\nappendfsync always\nauto-aof-rewrite-percentage 0\n"

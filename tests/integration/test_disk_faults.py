@@ -142,6 +142,7 @@ def in_journal(disk, text):
     return journal.exists() and text in journal.read_bytes()
 
 
+@pytest.mark.quick
 def test_what_a_power_cut_takes_from_the_log_comes_back_from_its_journal(disk):
     conf = LOGGED + "appendfsync always\n"
     server = disk.start(conf)
@@ -190,6 +191,7 @@ def test_without_a_journal_the_log_itself_is_synced(disk, conf, rule):
 
 
 @pytest.mark.parametrize("rule", ["write ENOSPC {} bytes=100", "write EIO {}", "sync EIO {}"])
+@pytest.mark.quick
 def test_a_power_cut_behind_a_failed_log_takes_nothing_acknowledged(disk, rule):
     """A failed sync has lost its bytes for good, whatever later syncs say: nobody was told that they were there."""
     server = disk.start(WITHOUT_JOURNAL + "appendfsync always\n")
@@ -344,6 +346,7 @@ def test_without_a_name_there_is_no_dump(space):
     ("write ENOSPC temp-* bytes=1000", FULL), ("write EIO temp-*", BROKEN), ("sync EIO temp-*", BROKEN),
     ("open EACCES temp-*", DENIED), ("rename EACCES dump.rdb", DENIED), ("syncdir EIO .", BROKEN),
 ])  # fmt: skip
+@pytest.mark.quick
 def test_a_failed_save_keeps_the_old_dump_and_stops_writes(disk, rule, text):
     server = disk.start(DUMPED)
     with server.client() as client:
@@ -454,6 +457,7 @@ def finds(disk, value):
     disk.ended(server)
 
 
+@pytest.mark.quick
 def test_a_missing_manifest(disk, log_folder):
     text = (log_folder / MANIFEST).read_text()
     (log_folder / MANIFEST).unlink()
@@ -491,6 +495,7 @@ def test_a_missing_file_of_the_log(disk, log_folder, name):
     finds(disk, "200")
 
 
+@pytest.mark.quick
 def test_a_log_that_is_corrupt_in_the_middle(disk, log_folder):
     path = log_folder / "appendonly.aof.2.incr.aof"
     whole = bytearray(path.read_bytes())
@@ -593,6 +598,7 @@ def test_a_dump_on_a_disk_that_cannot_be_read(disk):
 # --- The layer itself ---
 
 
+@pytest.mark.quick
 def test_the_layer_sees_everything_that_a_node_does_to_its_files(disk):
     """Else the tests here and in test_crash.py would prove less than they say."""
     server = disk.start(LOGGED.replace("yes", "no") + "aof-timestamp-enabled yes\nsave 3600 1\nenable-debug-command local\n")

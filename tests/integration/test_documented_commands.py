@@ -10,7 +10,7 @@ from differential import Bare
 from harness import HOLDFAST, ROOT, Workspace
 from sites import Sites
 
-pytestmark = pytest.mark.ours
+pytestmark = [pytest.mark.quick, pytest.mark.ours]
 
 FAR = 4102444800
 EXPIRIES = ["EX 1000", "PX 1000000", f"EXAT {FAR}", f"PXAT {FAR}000"]

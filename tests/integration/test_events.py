@@ -1,6 +1,6 @@
 """Operational events on real processes, in plain, strict and cluster mode. support/ledger.py lists the invariants.
 
-Each event has a case with a fixed setup and seed. The fast tier runs a few cases. CI adds those of the events that guarantees.md
+Each event has a case with a fixed setup and seed. CI runs the cases in FAST, those of the events that guarantees.md
 cites, and a share of the others (see support/tiers.py). Each event also has a case on the deployments of support/whole_group.py.
 The following variables run series of events on one deployment instead.
 
@@ -52,7 +52,7 @@ def whole_cases() -> list:
 
 
 def fixed_cases():
-    """Each event keeps its setup from one commit to the next, so that CI draws only cases that the long tier has run."""
+    """Each event keeps its setup from one commit to the next, so that CI draws only cases that the release gate runs."""
     case_of = {}
     for name in sorted(EVENTS.keys() - {case.partition("-")[0] for case in FAST}):
         setups = [setup for setup in SETUPS if EVENTS[name].applies_to(Setup.named(setup))]

@@ -53,6 +53,7 @@ def events_since(sentinel, seen=""):
     return told[-1][0] if told else seen, [(d["event"], d["payload"]) for _, d in told]
 
 
+@pytest.mark.quick
 def test_a_failover_is_recorded_with_its_reasons(space):
     group = Group(space, http=True, down_after_ms=1000)
     old, name = group.primary, group.name

@@ -52,6 +52,7 @@ def fill(client):
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.quick
 def test_a_dump_is_accepted_by_both_checkers_and_damage_is_named(space, kind):
     node = space.node("node", CONF + 'save ""\n', kind=kind)
     with node.client() as client:
@@ -75,6 +76,7 @@ def test_a_dump_is_accepted_by_both_checkers_and_damage_is_named(space, kind):
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.quick
 def test_a_log_is_accepted_by_both_checkers_and_mended(space, kind):
     node = space.node("node", LOG_CONF, kind=kind)
     with node.client() as client:
@@ -106,6 +108,7 @@ def test_a_log_is_accepted_by_both_checkers_and_mended(space, kind):
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.quick
 def test_restores_the_data_of_a_time(space, kind):
     node = space.node("node", LOG_CONF, kind=kind)
     with node.client() as client:

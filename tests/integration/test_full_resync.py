@@ -95,6 +95,7 @@ def test_keys_that_expired_while_the_primary_was_down_leave_its_replicas(space):
     assert primary.info("stats")["sync_full"] == 0
 
 
+@pytest.mark.quick
 def test_flushed_data_does_not_come_back_after_a_crash(space):
     """The dump is emptied with it, whoever is being sent the data."""
     primary = space.node("node", PRIMARY + "save 3600 1\n")
@@ -232,6 +233,7 @@ def test_without_descriptors_a_full_resync_waits(space):
 
 @pytest.mark.ours
 @pytest.mark.parametrize("rule", ["open EROFS *temp-sync*", "write ENOSPC *temp-sync* bytes=20000"])
+@pytest.mark.quick
 def test_a_payload_that_the_disk_does_not_take_is_loaded_from_memory(space, rule):
     primary = space.node("primary", PRIMARY)
     populate(primary, 2000, 10_000)
@@ -298,6 +300,7 @@ def groups_of(server):
         return client.xinfo_groups("s"), client.xinfo_stream("s")["max-deleted-entry-id"]
 
 
+@pytest.mark.quick
 def test_what_a_group_has_read_is_the_same_everywhere(space):
     """A replica of each kind, of a primary of each kind, and the log."""
     primary = space.node("primary", PRIMARY + "appendonly yes\nappendfsync always\n")

@@ -36,6 +36,7 @@ def moved(space, server, name, conf, kind):
 
 
 @pytest.mark.parametrize("preamble", ["yes", "no"])
+@pytest.mark.quick
 def test_a_log_with_functions_goes_there_and_back(space, preamble):
     conf = LOGGED + f"aof-use-rdb-preamble {preamble}\n"
     server = space.node("redis", conf, kind=REDIS)
@@ -79,6 +80,7 @@ def test_a_reload_without_a_flush_keeps_the_functions(space):
         assert answers(client, "first", "second")
 
 
+@pytest.mark.quick
 def test_functions_come_from_a_primary_and_go_to_replicas(space):
     primary = space.node("primary", 'save ""\nrepl-diskless-sync-delay 0\n', kind=REDIS)
     with primary.client() as client:
@@ -159,6 +161,7 @@ WORDS = [
 ]  # fmt: skip
 
 
+@pytest.mark.quick
 def test_both_servers_answer_alike(space):
     servers = space.node("ours", 'save ""\n'), space.node("theirs", 'save ""\n', kind=REDIS)
     clients = [Bare(server.port) for server in servers]
@@ -185,6 +188,7 @@ def test_both_servers_answer_alike(space):
     assert not different, "\n".join(different)
 
 
+@pytest.mark.quick
 def test_a_long_function_can_be_watched_and_ended(space):
     node = space.node("node", 'save ""\nbusy-reply-threshold 50\n')
     with node.client() as client:

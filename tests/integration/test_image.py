@@ -1,4 +1,4 @@
-"""Builds deploy/package/Dockerfile with podman and runs the image. This is part of the long tier.
+"""Builds deploy/package/Dockerfile with podman and runs the image. This is part of the release gate.
 
 HOLDFAST_IMAGE_BASE names a directory made by tests/support/image_base. The first stage compiles everything, unless
 HOLDFAST_IMAGE_PACKAGES names a directory with ready-made Debian packages to use in its place.

@@ -13,6 +13,8 @@ import redis
 from differential import Bare
 from harness import SLOW, free_port, poll
 
+pytestmark = pytest.mark.quick
+
 
 def lines(port, *commands):
     """A connection that has sent these inline commands."""

@@ -30,6 +30,7 @@ def others(group, member):
 
 
 @pytest.mark.parametrize("first", ["node", pytest.param("sentinel", marks=long)])
+@pytest.mark.quick
 def test_the_first_election_waits_for_all_members(space, first):
     group = JoinedGroup(space, down_after_ms=1000)
     a, b, c = group.members
@@ -76,6 +77,7 @@ def test_a_majority_starts_a_cache(space):
 
 @pytest.mark.parametrize("dns", [pytest.param(False, id="same address"), pytest.param(True, id="new address", marks=long)])
 @pytest.mark.parametrize("strict", LONG_STRICT)
+@pytest.mark.quick
 def test_the_primary_returns_without_its_volume(space, dns, strict):
     group = JoinedGroup(space, dns=dns, strict=strict, down_after_ms=3000)
     old = group.start()
@@ -265,6 +267,7 @@ def test_a_member_with_another_groups_volume_adopts_the_majoritys_id(space, stri
         ("sentinel monitor shop 0.0.0.0 0 majority\n", "Set group-name"),
     ],
 )
+@pytest.mark.quick
 def test_an_incomplete_configuration_is_refused(space, conf, complaint):
     path = space.folder / "sentinel.conf"
     path.write_text(conf)

@@ -118,6 +118,7 @@ def client(node, connect) -> Client:
     return filled(connect(node))
 
 
+@pytest.mark.quick
 def test_the_example_in_the_manual(node):
     steps = re.findall(r"(?m)^> (.*)\n(.*)", (ROOT / "docs/operating/json-and-bloom.md").read_text())
     assert steps and [(command, node.cli(*shlex.split(command)).strip()) for command, _ in steps] == steps
@@ -132,6 +133,7 @@ def start_under_writes(client: Client, command: str) -> None:
     write_all(client)
 
 
+@pytest.mark.quick
 def test_a_snapshot_under_writes_has_the_values_of_its_start(space, node, client, connect):
     before = contents(client), client("DEBUG DIGEST")
     start_under_writes(client, "BGSAVE")
@@ -155,6 +157,7 @@ def test_loading_a_document_does_not_keep_its_text_in_memory(space, node, client
 
 
 @pytest.mark.parametrize("preamble", ["yes", "no"])
+@pytest.mark.quick
 def test_the_aof_restores_them_before_and_after_a_rewrite(space, connect, preamble):
     node = space.node("node", f"{NODE_CONF}appendonly yes\naof-use-rdb-preamble {preamble}\n")
     client = filled(connect(node))
@@ -172,6 +175,7 @@ def test_the_aof_restores_them_before_and_after_a_rewrite(space, connect, preamb
         assert all(client("TTL", value.key) > 0 for value in VALUES)
 
 
+@pytest.mark.quick
 def test_a_replica_with_other_defaults_gets_the_same_values(space, node, client, connect):
     replica = space.node("replica", f"{NODE_CONF}replicaof 127.0.0.1 {node.port}\nbf-initial-size 7\nbf-error-rate 0.2\n")
     poll(lambda: write_all(client, 1) or replica.info()["master_link_status"] == "up", 30, "the full sync has ended", 0)
@@ -184,6 +188,7 @@ def test_a_replica_with_other_defaults_gets_the_same_values(space, node, client,
     assert reader("DEBUG DIGEST") == client("DEBUG DIGEST")
 
 
+@pytest.mark.quick
 def test_a_strict_group_keeps_them_through_a_crash_behind_the_proxy(space, connect):
     group = FailingGroup(space, strict=True)
     client = filled(connect(start_proxy(space, group, "proxy-hold-time 120000\n")))
@@ -202,6 +207,7 @@ def test_the_read_port_serves_reads_and_refuses_writes(space, ends, connect):
     assert all(reader.error(*value.write()).startswith("READONLY") for value in VALUES)
 
 
+@pytest.mark.quick
 def test_a_cluster_routes_and_migrates_them(space, connect):
     cluster = Cluster(space, [HOLDFAST] * 2, timeout=600_000)
     source, target = cluster.nodes
@@ -226,6 +232,7 @@ def test_a_cluster_routes_and_migrates_them(space, connect):
     assert contents(new) == before
 
 
+@pytest.mark.quick
 def test_scripts_read_and_write_them(client):
     script = "return redis.call(unpack(ARGV))"
     for value in VALUES:

@@ -41,6 +41,7 @@ def pair(space, conf=CONF):
 
 
 @pytest.mark.parametrize("successor", [HOLDFAST, REDIS])
+@pytest.mark.quick
 def test_writes_of_a_returning_primary_are_kept(space, successor):
     old = space.node("old", CONF)
     conf = CONF if successor != REDIS else 'save ""\nrepl-diskless-sync-delay 0\n'

@@ -80,6 +80,7 @@ def test_the_limit_holds_under_load_and_the_replica_follows(space, policy):
     assert replica.info("stats")["evicted_keys"] == 0
 
 
+@pytest.mark.quick
 def test_noeviction_refuses_and_recovers(space):
     node = space.node("node", CONF)
     with node.client() as client:
@@ -194,6 +195,7 @@ def test_a_sentinel_can_demote_a_full_primary(space: Workspace) -> None:
         assert sentinel.info("replication")["role"] == "slave"
 
 
+@pytest.mark.quick
 def test_used_memory_is_exact_between_two_requests(space):
     """No refresh in between: what a command allocates shows in the next INFO."""
     node = space.node("node", CONF)
@@ -248,6 +250,7 @@ def is_closed(connection):
         return True
 
 
+@pytest.mark.quick
 def test_the_largest_clients_go_when_all_together_hold_too_much(space):
     node = space.node("node", CONF)
     with node.client() as client:
@@ -290,6 +293,7 @@ def test_a_percentage_of_maxmemory_limits_the_clients(space):
         below.close()
 
 
+@pytest.mark.quick
 def test_clients_go_before_any_key(space):
     """What evicted clients held is free at once: no key goes for it."""
     node = space.node("node", CONF + "maxmemory 11mb\nmaxmemory-policy allkeys-lru\nmaxmemory-clients 3mb\n")

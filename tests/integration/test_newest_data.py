@@ -76,6 +76,7 @@ def lose_power(group):
 NODES = 'save ""\nappendonly yes\nrepl-diskless-sync-delay 0\n'
 
 
+@pytest.mark.quick
 def test_the_first_host_that_is_up_after_a_power_cut_does_not_decide(space):
     group = Group(space, node_conf=NODES, down_after_ms=1000)
     primary, other, old = lose_power(group)

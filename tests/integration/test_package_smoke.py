@@ -1,6 +1,6 @@
 """The short test of the Debian package: it is built and installed, and a group under its units fails over.
 
-test_package.py, in the long tier, covers the rest of the package.
+test_package.py, in the release gate, covers the rest of the package.
 """
 
 import shutil

@@ -255,6 +255,7 @@ def test_a_direct_change_holds_a_rolling_update_until_every_pod_has_the_password
     poll(lambda: check()[0] == 200, 30, "the replaced pod has joined")
 
 
+@pytest.mark.quick
 def test_a_sentinel_logs_in_once_the_node_accepts_its_auth_pass(space):
     node = space.node("node", f"requirepass {OLD}\n", password=OLD)
     sentinel = space.sentinel("sentinel", f"sentinel monitor {NAME} 127.0.0.1 {node.port} 2\nsentinel auth-pass {NAME} later\n")
@@ -264,6 +265,7 @@ def test_a_sentinel_logs_in_once_the_node_accepts_its_auth_pass(space):
         poll(lambda: any(one["name"].endswith("-cmd") for one in client.client_list()), 5, "the sentinel has logged in")
 
 
+@pytest.mark.quick
 def test_auth_pass_takes_precedence_over_masterauth_file(space):
     secret = Secret(space.subfolder("secret"), OLD)
     nodes = {"own": space.node("own", "requirepass its-own\n", password="its-own"),
@@ -289,6 +291,7 @@ def assert_refused(space, argv, *texts):
 
 @pytest.mark.parametrize("program, option", [("node", "requirepass"), ("node", "masterauth"), ("sentinel", "requirepass"),
                                              ("sentinel", "masterauth"), ("proxy", "sentinel-pass"), ("proxy", "masterauth")])
+@pytest.mark.quick
 def test_an_unusable_file_prevents_the_start(space, program, option):
     path = space.folder / "password"
     argv = command_line(space, program, f"{option}-file {path}\n")
@@ -328,6 +331,7 @@ def test_a_file_that_becomes_unusable_keeps_the_passwords_and_is_reported_once(s
     assert accepts(node, NEW) and not accepts(node, OLD)
 
 
+@pytest.mark.quick
 def test_commands_neither_change_nor_reveal_the_passwords(space):
     secret = Secret(space.subfolder("secret"), OLD, NEW)
     conf = "requirepass-file ../secret/password\nenable-protected-configs yes\n" + secret.lines("masterauth")

@@ -73,6 +73,7 @@ def figures(name, standstills, acknowledged, lost):
 
 
 @pytest.mark.ours
+@pytest.mark.quick
 def test_nothing_is_lost_and_writers_hardly_stand_still(capsys):
     found = measure(HOLDFAST, HOLDFAST, ROUNDS)
     with capsys.disabled():

@@ -63,6 +63,7 @@ def in_step(nodes, count):
 
 
 @pytest.mark.ours
+@pytest.mark.quick
 def test_data_that_is_older_than_the_stream_comes_back(space):
     """The replica has the keys from its full sync alone, so its offset is still 0."""
     conf = SAVES_NOTHING + "repl-ping-replica-period 3600\n"
@@ -104,6 +105,7 @@ def test_a_primary_that_saves_nothing_gets_everything_back(space, replicas_kind)
     in_step(replicas, 300)
 
 
+@pytest.mark.quick
 def test_a_replica_that_was_promoted_does_so_too(space):
     old, (primary, replica) = group(space)
     write(old, "k", 100, 2)

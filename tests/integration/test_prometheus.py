@@ -127,6 +127,7 @@ def test_series_are_those_of_redis_server_behind_its_exporter(space, group):
                 raise AssertionError(f"a {role} differs: " + json.dumps(wrong, indent=1)) from None
 
 
+@pytest.mark.quick
 def test_health_follows_the_role(group):
     primary, replica, sentinel = group.nodes[0], group.nodes[1], group.sentinels[0]
 
@@ -152,6 +153,7 @@ def test_health_follows_the_role(group):
     assert "reason" in json.loads(fetch(sentinel.http_port, f"/quorum/{group.name}")[1])
 
 
+@pytest.mark.quick
 def test_the_route_of_the_primary_follows_what_clients_can_use(group):
     def told(sentinel):
         status, body = fetch(sentinel.http_port, f"/primary/{group.name}")

@@ -66,6 +66,7 @@ def test_redis_is_relayed_and_a_failover_disconnects(space):
     poll(lambda: f"tcp_port:{successor.port}" in proxy.cli("INFO", "server"), 20, "new clients reach the new primary")
 
 
+@pytest.mark.quick
 def test_the_proxy_learns_of_other_sentinels_and_logs_in(space):
     group = Group(space, replicas=1, down_after_ms=30_000)
     for sentinel in group.sentinels:
@@ -84,6 +85,7 @@ def test_the_proxy_learns_of_other_sentinels_and_logs_in(space):
         assert client("INCR n") == 2 and f"tcp_port:{successor.port}" in client("INFO server")
 
 
+@pytest.mark.quick
 def test_tls_ends_at_the_proxy_and_begins_again(space, tmp_path):
     space.certificates = Certificates(tmp_path)
     group = Group(space, replicas=1, sentinels=1, down_after_ms=30_000)
@@ -94,6 +96,7 @@ def test_tls_ends_at_the_proxy_and_begins_again(space, tmp_path):
         assert len(client.get("k")) == 3_000_000 and client.client_getname() == "me"
 
 
+@pytest.mark.quick
 def test_clients_wait_for_a_primary_until_the_hold_time_ends(space, single):
     node, sentinel = single
     proxy = start_proxy(space, sentinel, "proxy-hold-time 1000\n")
@@ -209,6 +212,7 @@ def test_a_new_process_takes_over_the_port(space, single):
     assert old.wait_exit() == 0 and new.cli("PING") == "PONG\n"
 
 
+@pytest.mark.quick
 def test_the_node_reports_its_links(space, single):
     node, sentinel = single
     with PlainClient(start_proxy(space, sentinel).port) as client:
@@ -220,6 +224,7 @@ def test_the_node_reports_its_links(space, single):
         assert client.read() == 2 and "proxy_receipts:1\r\n" in client.read()
 
 
+@pytest.mark.quick
 def test_a_unix_socket(space, single):
     path = space.folder / "proxy.sock"
     start_proxy(space, single[1], f"unixsocket {path}\n")
@@ -237,6 +242,7 @@ def test_a_unix_socket(space, single):
     ("sentinel monitor g 127.0.0.1 6379 2\n", "this line is for a sentinel"),
     ("proxy-group g\nproxy-sentinel 127.0.0.1 26379\nport 0\n", "listen"),
 ])
+@pytest.mark.quick
 def test_mistakes_in_the_config_file_are_named(space, conf, message):
     path = space.folder / "proxy.conf"
     path.write_text(conf)

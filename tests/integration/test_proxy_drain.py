@@ -16,6 +16,7 @@ def connect(proxy: Server) -> socket.socket:
     return socket.create_connection(proxy.address, patience(60))
 
 
+@pytest.mark.quick
 def test_every_executed_request_gets_its_reply(space: Workspace, request: pytest.FixtureRequest) -> None:
     site = Site(space, request, replicas=0)
     partial, queued, blocked = site.client(), site.client("MULTI", "INCR never"), site.client()

@@ -15,7 +15,7 @@ from harness import poll
 from no_retry_clients import Clients, strings_of
 from proxies import proxy_metrics, start_proxy
 
-pytestmark = pytest.mark.ours
+pytestmark = [pytest.mark.quick, pytest.mark.ours]
 
 ORDERLY = [FailingGroup.hand_over, FailingGroup.stop]
 EVERY_KIND = [*ORDERLY, FailingGroup.kill, FailingGroup.kill_before_replies, FailingGroup.freeze]

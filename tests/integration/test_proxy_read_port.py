@@ -63,6 +63,7 @@ def is_ready(proxy):
 
 
 @pytest.mark.parametrize("role", ["primary", "writable replica", "promoted replica"])
+@pytest.mark.quick
 def test_no_write_is_accepted(make_site, role):
     site = make_site(replicas=int(role != "primary"), conf="replica-read-only no\n")
     client = site.client()
@@ -101,6 +102,7 @@ def test_nodes_that_cannot_refuse_writes_are_not_used(make_site, server):
 # --- The choice of a node
 
 
+@pytest.mark.quick
 def test_clients_are_spread_fall_back_to_the_primary_and_return(make_site):
     site = make_site()
     clients = [site.client() for _ in range(6)]
@@ -185,6 +187,7 @@ def test_reads_continue_while_the_primary_is_down(make_site):
 # --- What clients notice
 
 
+@pytest.mark.quick
 def test_a_dying_replica_is_only_a_pause(make_site):
     site = make_site(replicas=1, conf="user reader on >secret ~* &* +@all\nnotify-keyspace-events E$\nio-threads 2\n")
     reader, in_multi, watcher, cache, blocked, subscriber, listener = (site.client() for _ in range(7))

@@ -37,6 +37,7 @@ def is_refused(port: int) -> bool:
 # --- Clients.
 
 @pytest.mark.parametrize("links", cases(["plaintext", "tls"], fast=["plaintext"]))
+@pytest.mark.quick
 def test_busy_clients_notice_nothing(space: Workspace, tmp_path: pathlib.Path, links: str) -> None:
     space.certificates = Certificates(tmp_path) if links == "tls" else None
     group = Group(space, strict=True, down_after_ms=30_000, node_conf='save ""\nrepl-diskless-sync-delay 0\nio-threads 2\nmaxmemory 100mb\n')
@@ -56,6 +57,7 @@ def test_busy_clients_notice_nothing(space: Workspace, tmp_path: pathlib.Path, l
 
 
 @pytest.mark.parametrize("relayed", [False, True], ids=["linked", "relayed"])
+@pytest.mark.quick
 def test_connections_keep_their_state(space: Workspace, site: Site, relayed: bool) -> None:
     if relayed:
         site.primary = space.node("redis", 'save ""\n', kind=REDIS)
@@ -138,6 +140,7 @@ def test_the_new_configuration_decides_where_the_proxy_listens(space: Workspace,
     assert second.exists() and proxy.stop() == 0 and not second.exists()
 
 
+@pytest.mark.quick
 def test_a_bad_configuration_changes_nothing(space: Workspace, request: pytest.FixtureRequest) -> None:
     site = Site(space, request, replicas=0, proxy_conf=f"unixsocket {space.folder}/socket\n")
     config, client = pathlib.Path(site.proxy.argv[1]), site.client()

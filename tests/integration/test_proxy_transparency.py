@@ -26,6 +26,7 @@ def behind_proxy(space, node_conf, replicas):
     return group, start_proxy(space, group)
 
 
+@pytest.mark.quick
 def test_transcripts(space):
     group, proxy = behind_proxy(space, 'save ""\nredis-version 7.4.1\n', replicas=0)  # The transcripts have the newer answers.
     paths = sorted(FOLDER.glob("*.txt"))

@@ -11,7 +11,7 @@ import reference
 from cluster import Cluster
 from harness import HOLDFAST, ROOT, Group, poll
 
-pytestmark = pytest.mark.ours
+pytestmark = [pytest.mark.quick, pytest.mark.ours]
 
 REGENERATE = f"Run {reference.COMMAND}, fill in the cells that it names, and commit docs/reference."
 

@@ -14,7 +14,7 @@ from proxies import PlainClient
 from released_files import HERE, HOST, all_known, all_values
 from released_state import RECEIPTS, UNDELIVERED
 
-pytestmark = pytest.mark.ours
+pytestmark = [pytest.mark.quick, pytest.mark.ours]
 VERSIONS = sorted(path.name.removesuffix(".tar.xz") for path in HERE.glob("*.tar.xz"))
 since_0_4 = pytest.mark.parametrize("said", [version for version in VERSIONS if version not in ("0.1.0", "0.2.0")], indirect=True)
 

@@ -1,8 +1,10 @@
-"""tests/run selects, limits and counts its steps, and pytest runs the cases of the requested tier."""
+"""The runners report every failure of their steps, and pytest runs the cases of the requested tier."""
 
+import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 
@@ -14,6 +16,10 @@ from harness import ROOT, poll
 from newer_servers import newer_server
 from operational_events import EVENTS
 
+sys.path.insert(0, str(ROOT / "tests/steps"))
+
+import search  # noqa: E402
+
 pytestmark = pytest.mark.ours
 
 
@@ -22,55 +28,109 @@ def run(*command, cwd=ROOT, **variables):
     return subprocess.run(command, cwd=cwd, env=inherited | variables, capture_output=True, text=True, check=False)
 
 
-def listed(*arguments):
-    return [line.split()[0] for line in run("tests/run", "--list", *arguments).stdout.splitlines()]
-
-
 def collected(*arguments, **variables):
     done = run(sys.executable, "-B", "-m", "pytest", "--collect-only", "tests/integration/test_events.py", *arguments, **variables)
     return set(re.findall(rf"{guarantees.EVENT_TEST}\[(.+)\]", done.stdout))
 
 
+def run_steps(root: pathlib.Path, steps: str) -> tuple[int, dict[str, str]]:
+    """Returns CTest's exit status, and its result for each step."""
+    shutil.copytree(ROOT / "tests/steps", root / "tests/steps")
+    (root / "tests/support").symlink_to(ROOT / "tests/support")
+    (root / "tests/steps/trial.cmake").write_text(steps)
+    done = run("bash", "-c", "cmake -S tests/steps -B build -G Ninja -D STEPS=trial.cmake && ctest --test-dir build -j 2", cwd=root)
+    return done.returncode, dict(re.findall(r"Test +#\d+: (\S+) \.+[ *]+(\w+)", done.stdout))
+
+
+def test_a_failed_step_stops_only_the_steps_that_need_it(tmp_path: pathlib.Path) -> None:
+    status, results = run_steps(tmp_path, """
+        step(broken 1 RUN "echo The reason.; false | cat; true")
+        step(dependent 1 NEEDS broken RUN true)
+        step(other 1 COMPUTES RUN true)""")
+    assert status != 0 and results == {"broken": "Failed", "dependent": "Not", "other": "Passed"}
+    assert (tmp_path / "build/logs/broken.log").read_text() == "The reason.\n"
+
+
+def test_only_an_optional_step_can_skip_itself(tmp_path: pathlib.Path) -> None:
+    _, results = run_steps(tmp_path, 'step(optional 1 OPTIONAL RUN "exit 77")\nstep(required 1 RUN "exit 77")')
+    assert results == {"optional": "Skipped", "required": "Failed"}
+
+
+@pytest.mark.parametrize("tier", ["ci", "gate"])
+def test_the_steps_are_valid_and_need_only_steps_that_exist(tmp_path: pathlib.Path, tier: str) -> None:
+    assert run("cmake", "-S", "tests/steps", "-B", tmp_path, "-G", "Ninja", f"-DSTEPS={tier}.cmake").returncode == 0
+    steps = json.loads(run("ctest", "--show-only=json-v1", cwd=tmp_path).stdout)["tests"]
+    names = run("tests/steps/run", tier, "--list").stdout.split()
+    assert sorted(step["name"] for step in steps) == sorted(names) != []
+    for step in steps:
+        assert_valid(step["command"][-1])
+        assert all(set(each["value"]) <= set(names) for each in step["properties"] if each["name"] == "FIXTURES_REQUIRED")
+    assert run("tests/steps/run", tier, "missing").returncode == 2
+
+
+def assert_valid(commands: str) -> None:
+    """Checks the syntax of the commands, and that the files which they name exist."""
+    assert run("bash", "-n", "-c", commands).returncode == 0, commands
+    paths = " ".join(re.findall(r"\b(?:tests|deploy)/[\w/.{},*-]+", commands))
+    assert run("bash", "-c", f"ls -d {paths}").stderr == ""
+
+
+def test_the_jobs_of_the_search_are_valid_and_set_only_variables_that_a_test_reads() -> None:
+    known = run("git", "grep", "-ohE", r"HOLDFAST_\w+", "tests", ":!tests/steps").stdout.split()
+    assert len({job.name for job in search.JOBS}) == len(search.JOBS)
+    for job in search.JOBS:
+        assert_valid(f"{job.preparation}; {job.commands}")
+        assert set(re.findall(r"HOLDFAST_\w+", job.commands)) <= set(known), job.name
+
+
+def test_searches_keep_to_their_time_and_shares_and_together_run_every_job() -> None:
+    earlier: list[str] = []
+    seconds = 6 * 3600
+    for _ in range(25):
+        spent = dict.fromkeys(search.SHARES, 0.0)
+        while job := search.next_job(search.JOBS, spent, earlier, seconds - sum(spent.values())):
+            spent[job.kind] += 60 * job.minutes
+            earlier.append(job.name)
+        assert 0.99 * seconds <= sum(spent.values()) <= seconds
+        assert {kind: time / seconds for kind, time in spent.items()} == pytest.approx(search.SHARES, abs=0.05)
+    assert set(earlier) == {job.name for job in search.JOBS}
+
+
 @pytest.fixture
-def steps(tmp_path):
+def record(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> pathlib.Path:
     (tmp_path / "tests").symlink_to(ROOT / "tests")
-    return lambda script: run("bash", "-c", f". tests/support/commands.sh; . tests/support/steps.sh; {script}; finish", cwd=tmp_path)
+    monkeypatch.setattr(search, "ROOT", tmp_path)
+    return tmp_path / "record.tsv"
 
 
-def test_long_steps_are_selected_by_name():
-    assert listed() == ["install", "tidy", "unit", "integration"]
-    assert listed("arm64", "events-long-2") == ["install", "arm64", "events-long-2"]
-    assert listed("fuzz-bus") == ["install", "fuzz-bus-1", "fuzz-bus-2"]
-    assert listed("--long", "unit") == ["install", "unit", "unit-long"]
-    assert listed("--long") == listed("--ci") + ["unit-asan", "tsan"] + listed("long")[1:]
-    assert run("tests/run", "--list", "events-long-99").returncode == 2
+def test_a_search_records_a_fresh_seed_for_each_run_and_does_not_retry_a_failure(record: pathlib.Path) -> None:
+    job = search.Job("soaks", "third-fails", 1, "true", "echo $SEED >>seeds; (($(wc -l <seeds) < 3))")
+    assert search.search([job], 3600, record) == ["passed", "passed", "failed"]
+    seeds = (record.parent / "seeds").read_text().split()
+    rows = [line.split("\t") for line in record.read_text().splitlines()]
+    assert [row[3] for row in rows] == seeds and len(set(seeds)) == 3 and rows[-1][-1] == "failed"
 
 
-def test_a_step_that_exceeds_its_limit_fails_and_leaves_no_process(steps, tmp_path):
-    done = steps("step slow within 5 bash -c 'sleep 300 & echo $! >pid; wait'; step next within 300 true")
-    assert done.returncode == 1 and "limit of 5 seconds" in done.stdout and done.stdout.endswith("1 passed, 1 failed\n")
-    program = pathlib.Path("/proc", (tmp_path / "pid").read_text().strip(), "exe")
-    poll(lambda: not program.exists(), 20, "the step's background process has ended")
+def test_a_job_that_hangs_is_stopped_and_leaves_no_process(record: pathlib.Path) -> None:
+    assert search.run_step("slow", "sleep 300 & echo $! >pid; wait", 5) == "hung"
+    program = pathlib.Path("/proc", (record.parent / "pid").read_text().strip(), "exe")
+    poll(lambda: not program.exists(), 20, "the job's background process has ended")
 
 
-def test_a_step_can_skip_itself(steps):
-    done = steps("step one within 300 bash -c 'echo It needs root.; exit 77'")
-    assert done.returncode == 0 and "It needs root." in done.stdout and done.stdout.endswith("0 passed, 0 failed, 1 skipped\n")
-
-
-@pytest.mark.parametrize("outcome, status", [("", 0), ("<skipped/>", 1)])
-def test_a_required_step_fails_if_its_test_is_skipped(steps, outcome, status):
-    assert steps(f"report() {{ echo '<testcase>{outcome}</testcase>' >$REPORT; }}; step one without_skips report").returncode == status
+@pytest.mark.parametrize("options, summary", [([], "1 skipped"), (["--no-skips"], "1 error"), (["--repeat=3"], "3 skipped")])
+def test_a_test_can_be_required_or_repeated(options: list[str], summary: str) -> None:
+    only_for_holdfast = f"{__file__}::test_only_an_optional_step_can_skip_itself"
+    assert summary in run(sys.executable, "-B", "-m", "pytest", "--kind=redis", only_for_holdfast, *options).stdout
 
 
 def test_ci_runs_the_cited_events_and_a_reproducible_share_of_the_others():
-    first, again, second = (collected(HOLDFAST_CI="1", HOLDFAST_DRAW=commit) for commit in "aab")
+    first, again, second = (collected(HOLDFAST_DRAW=commit) for commit in "aab")
     assert first == again != second
     assert {case.partition("-")[0] for case in first & second} >= guarantees.cited() & EVENTS.keys()
-    assert set() < collected() < first
+    assert set() < collected("-m", "not ci") < first
 
 
-def test_the_parts_of_the_long_tier_together_run_every_event_once():
+def test_the_parts_of_a_job_together_run_every_event_once():
     one, two = (collected(f"--part={part}/2", HOLDFAST_LONG="1", HOLDFAST_PREVIOUS_BIN="previous") for part in (1, 2))
     assert one and two and not one & two
     assert {case.partition("-")[0] for case in one | two} == EVENTS.keys()

@@ -42,6 +42,7 @@ def plain(reply):
 
 
 @pytest.mark.parametrize("protocol", [2, 3])
+@pytest.mark.quick
 def test_replies_and_data_are_the_same(space, protocol):
     servers = space.node("ours", CONF + "redis-version 7.0.15\n", kind=HOLDFAST), space.node("theirs", CONF, kind=REDIS)
     clients = [Bare(server.port) for server in servers]
@@ -104,6 +105,7 @@ def test_a_script_may_keep_a_cursor_as_a_number(space, command):
         assert seen == 30000
 
 
+@pytest.mark.quick
 def test_replicas_and_logs_get_what_scripts_did(space):
     conf = CONF + "repl-diskless-sync-delay 0\n"
     primary = space.node("primary", conf + "appendonly yes\n")
@@ -129,6 +131,7 @@ def test_replicas_and_logs_get_what_scripts_did(space):
     assert Bare(again.port).call("DEBUG", "DIGEST") == digest
 
 
+@pytest.mark.quick
 def test_a_lock_and_a_rate_limiter_work(space):
     with space.node("node").client() as client:
         lock = client.lock("resource", timeout=10)
@@ -154,6 +157,7 @@ def wait_busy(client):
     poll(busy, 10, "BUSY")
 
 
+@pytest.mark.quick
 def test_a_long_script_can_be_ended(space):
     node = space.node("node", CONF + "busy-reply-threshold 50\n")
     with node.client() as client:
@@ -172,6 +176,7 @@ def test_a_long_script_can_be_ended(space):
             client.execute_command("SCRIPT", "KILL")
 
 
+@pytest.mark.quick
 def test_half_of_a_script_is_never_kept(space):
     conf = CONF + "appendonly yes\nappendfsync always\nbusy-reply-threshold 50\n"
     node = space.node("node", conf)

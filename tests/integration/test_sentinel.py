@@ -104,6 +104,7 @@ def sentinel_state(sentinel):
         return client.sentinel_master(NAME)
 
 
+@pytest.mark.quick
 def test_a_group_finds_itself(space):
     group = Deployment(space)
     ids = [s.cli("SENTINEL", "MYID").strip() for s in group.sentinels]
@@ -122,6 +123,7 @@ def redis_clients(node):
         return client.client_list()
 
 
+@pytest.mark.quick
 def test_kill_9_is_answered_by_a_failover_that_all_follow(space):
     group = Deployment(space)
     ids = {s.port: s.cli("SENTINEL", "MYID").strip() for s in group.sentinels}
@@ -228,6 +230,7 @@ def test_failover_time_past_detection(space):
     time_limit(statistics.median(samples) < 0.1 * SLOW, samples)
 
 
+@pytest.mark.quick
 def test_an_ordered_failover_changes_the_roles_at_once(space):
     group = Deployment(space, down_after_ms=30000)
     events = Events(group.sentinels[0])
@@ -240,6 +243,7 @@ def test_an_ordered_failover_changes_the_roles_at_once(space):
     events.stop()
 
 
+@pytest.mark.quick
 def test_state_survives_a_restart(space):
     group = Deployment(space)
     group.primary.kill()
@@ -278,6 +282,7 @@ def test_each_reads_the_file_that_the_other_has_written(space, first, second):
     group.wait_settled()
 
 
+@pytest.mark.quick
 def test_comments_and_order_are_kept(space):
     conf = f"# ours\nloglevel verbose\n\n# watched\nsentinel monitor {NAME} 127.0.0.1 {free_port()} 1\n# end\n"
     sentinel = space.sentinel("sentinel", conf)
@@ -292,6 +297,7 @@ def test_comments_and_order_are_kept(space):
     assert again.running()
 
 
+@pytest.mark.quick
 def test_passwords_are_used_and_never_shown(space):
     node = space.node("primary", 'save ""\nrequirepass s3cret\nmasterauth s3cret\n', password="s3cret", kind=REDIS)
     replica = space.node(
@@ -375,6 +381,7 @@ def test_a_password_hash_of_a_rewritten_file_counts(space):
     assert "NOAUTH" in ours.cli("ROLE", auth=False)
 
 
+@pytest.mark.quick
 def test_monitor_and_remove_at_run_time(space):
     primary = space.node("primary", 'save ""\n', kind=REDIS)
     sentinel = space.sentinel("sentinel")
@@ -391,6 +398,7 @@ def test_monitor_and_remove_at_run_time(space):
     events.stop()
 
 
+@pytest.mark.quick
 def test_a_failed_save_loses_no_vote_and_heals(space):
     """While the file's folder is gone, our vote is withheld; another sentinel's candidate gets no answer to count."""
     sentinel = space.sentinel("sentinel", f"sentinel monitor {NAME} 127.0.0.1 {free_port()} 2\n")
@@ -463,6 +471,7 @@ def test_a_suspended_sentinel_does_not_cry_wolf(space):
     events.stop()
 
 
+@pytest.mark.quick
 def test_it_knows_its_peers_pubsub_and_commands_in_any_protocol(space):
     sentinel = space.sentinel("sentinel", f"sentinel monitor {NAME} 127.0.0.1 {free_port()} 1\n")
     with socket.create_connection(sentinel.address) as raw:

@@ -26,6 +26,7 @@ class FastGroup(Group):
 
 
 @pytest.mark.parametrize("nodes", [HOLDFAST, REDIS])
+@pytest.mark.quick
 def test_a_killed_primary_is_not_waited_for(space, nodes):
     group = FastGroup(space, nodes)
     group.primary.kill()
@@ -47,6 +48,7 @@ def test_lost_connections_and_silence_are_no_crash(space):
     assert {group.address_by(sentinel) for sentinel in group.sentinels} == {group.primary.address}
 
 
+@pytest.mark.quick
 def test_it_is_set_shown_and_kept(space):
     group = Group(space, replicas=0, sentinels=1)
     sentinel = group.sentinels[0]

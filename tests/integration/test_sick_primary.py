@@ -92,6 +92,7 @@ def test_a_slow_disk_causes_a_handover_that_the_history_explains(space: Workspac
 
 
 @pytest.mark.parametrize("strict", [long(False), True])
+@pytest.mark.quick
 def test_a_member_whose_node_and_sentinel_share_a_hung_volume_is_replaced(space: Workspace, strict: bool) -> None:
     group = JoinedGroup(space, strict=strict, regenerate=False, down_after_ms=3000)
     disks = {member: SickDisk(member.volume) for member in group.members}

@@ -35,6 +35,7 @@ def identities(sites: Sites) -> list[tuple]:
     return [(info["site_dataset"], info["site_syncs"], info["sync_full"], info["unexpected_error_replies"]) for info in infos]
 
 
+@pytest.mark.quick
 def test_sites_converge_after_writing_every_type_in_a_partition(space: Workspace) -> None:
     with Sites(space, AOF, paris="pair", virginia="node") as sites:
         paris, virginia = sites.start()
@@ -78,6 +79,7 @@ def test_compressed_strings_travel_as_their_text(space: Workspace) -> None:
         assert virginia("MGET", "session:99", "session:100") == ["later", value]
 
 
+@pytest.mark.quick
 def test_a_merge_notifies_unblocks_invalidates_and_aborts_a_transaction(space: Workspace) -> None:
     with Sites(space, "notify-keyspace-events KA\n") as sites:
         paris, virginia = sites.start()
@@ -100,6 +102,7 @@ def test_a_merge_notifies_unblocks_invalidates_and_aborts_a_transaction(space: W
             assert [decoded(listener.read())[2] for _ in range(2)] == ["expire", "expired"]
 
 
+@pytest.mark.quick
 def test_a_key_that_expires_in_a_partition_is_invalidated(space: Workspace) -> None:
     with Sites(space) as sites:
         paris, _ = sites.start()

@@ -127,6 +127,7 @@ def syncs(sites: Sites) -> list[tuple[int, int]]:
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.quick
 def test_every_write_is_refused_or_behaves_as_without_sites(space: Workspace, seed: int) -> None:
     plain = space.node("plain", NODE + CACHE + CONF)
     with Sites(space, CONF, paris="pair", virginia="pair") as sites:

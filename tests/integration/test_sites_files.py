@@ -51,6 +51,7 @@ def other_server(name: str) -> object:
     ("rdb", "BGSAVE"), ("commands", "BGREWRITEAOF"), tiers.long("aof", "PING"), tiers.long("rdb", "DEBUG RELOAD"),
     tiers.long("rdb", "SAVE"), tiers.long("aof", "BGREWRITEAOF"), tiers.long("aof", "DEBUG LOADAOF"), tiers.long("aof", "DEBUG RELOAD"),
 ])
+@pytest.mark.quick
 def test_unsent_writes_merge_after_a_load(space: Workspace, form: str, command: str) -> None:
     with Sites(space, FORMATS[form] + QUICK) as sites:
         paris, virginia = start_with_shared_data(sites)
@@ -69,6 +70,7 @@ def test_unsent_writes_merge_after_a_load(space: Workspace, form: str, command: 
 
 @pytest.mark.parametrize("archive", ARCHIVES, ids=lambda path: path.name)
 @pytest.mark.parametrize("form", FORMATS)
+@pytest.mark.quick
 def test_stored_files_load_and_merge(space: Workspace, archive: pathlib.Path, form: str) -> None:
     unpack(space, archive, form)
     with Sites(space, FORMATS[form]) as sites:

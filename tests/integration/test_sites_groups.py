@@ -34,6 +34,7 @@ def offset(node: Server) -> int:
 
 
 @pytest.mark.parametrize("shape", tiers.cases(GROUPS, fast=["recommended"]))
+@pytest.mark.quick
 def test_clients_do_not_notice_planned_failovers(space: Workspace, shape: str) -> None:
     with Sites(space, paris=shape, virginia="node") as sites:
         paris, virginia = sites.start()
@@ -93,6 +94,7 @@ def test_a_plain_failover_loses_no_replicated_write(space: Workspace, shape: str
     pytest.param("node", AOF, id="always"),
     pytest.param("node", AOF + "appendfsync no\n", id="no", marks=pytest.mark.long),
     pytest.param("pair", "", id="recovery", marks=pytest.mark.long)])
+@pytest.mark.quick
 def test_a_killed_primary_links_again_without_a_sync(space: Workspace, shape: str, conf: str) -> None:
     with Sites(space, conf, paris=shape, virginia="node") as sites:
         paris, virginia = sites.start()

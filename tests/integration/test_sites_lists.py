@@ -90,6 +90,7 @@ def assert_same_positions(sites: Sites) -> None:
     assert elements(virginia) == before[::3]
 
 
+@pytest.mark.quick
 def test_sites_that_take_turns_behave_like_one_server(space: Workspace) -> None:
     draw, alone = random.Random(1), space.node("alone")
     old = [("RPUSH", key, *range(60)) for key in KEYS]
@@ -121,6 +122,7 @@ def test_random_concurrent_writes_converge(space: Workspace, seed: int) -> None:
         assert full_syncs(sites) == syncs
 
 
+@pytest.mark.quick
 def test_a_partition_keeps_all_pushes_and_may_pop_an_element_twice(space: Workspace) -> None:
     with Sites(space) as sites:
         paris, virginia = start_with_old_lists(sites, [("RPUSH", "queue", "first", "second", "third"), ("RPUSH", "drained", "job")])

@@ -25,6 +25,7 @@ def syncs(*sites: Site) -> list[int]:
 
 @pytest.mark.parametrize("shape, empty_first", [
     ("pair", False), ("node", True), *(pytest.param("recommended", first, marks=pytest.mark.long) for first in (False, True))])
+@pytest.mark.quick
 def test_an_empty_site_syncs_from_a_running_group(space: Workspace, shape: str, empty_first: bool) -> None:
     with Sites(space, paris="node", virginia=shape) as sites:
         empty, running = start_unconfigured(sites)
@@ -123,6 +124,7 @@ def test_sites_that_forget_each_other_diverge(space: Workspace) -> None:
         assert ([site("GET", "owner") for site in sites], syncs(*sites), load.errors) == (["paris", "virginia"], before, [])
 
 
+@pytest.mark.quick
 def test_a_site_retires_without_losing_a_write(space: Workspace) -> None:
     with Sites(space, paris="node", tokyo="pair", virginia="node") as sites:
         paris, tokyo, virginia = sites.start()

@@ -101,6 +101,7 @@ def sites(shared_sites: Sites) -> Sites:
     return shared_sites
 
 
+@pytest.mark.quick
 def test_concurrent_writes_merge_as_documented(sites: Sites) -> None:
     paris, virginia = sites
 

@@ -1,7 +1,7 @@
 """A replica at the far end of a bad line (tests/support/link_emulator.py): 50 ms each way, stalls, cuts.
 
 HOLDFAST_LINK_SECONDS is how long each load lasts (4), HOLDFAST_LINK_RATE its writes a second (20,000, less under
-sanitizers), HOLDFAST_LINK_CUT how long the long cut lasts in seconds (3). The long tier takes 60 and 30. With --kind redis
+sanitizers), HOLDFAST_LINK_CUT how long the long cut lasts in seconds (3). The search takes 60 and 30. With --kind redis
 both nodes are Redis: that proves the tests.
 """
 

@@ -59,6 +59,7 @@ def lone_sentinel(space, *options, **arguments):
     return space.sentinel("sentinel", conf, *options, **arguments)
 
 
+@pytest.mark.quick
 def test_a_group_restarts_with_its_roles_and_with_edited_settings(space):
     shared = f"state-dir state\nrequirepass {PASSWORD}\n"
     conf = NODE_CONF + shared + f"masterauth {PASSWORD}\nmaxmemory 100mb\n"
@@ -118,6 +119,7 @@ def test_a_joined_group_shares_one_directory_for_each_member(space, strict):
     assert not any("change of settings" in member.sentinel.log() for member in group.members)
 
 
+@pytest.mark.quick
 def test_a_node_keeps_its_role_without_a_rewrite_until_replicaof_is_edited(space):
     configured, ordered, edited = free_port(), free_port(), free_port()
     node = space.node("node", NODE_CONF + f"state-dir state\nreplicaof 127.0.0.1 {configured}\n")
@@ -267,6 +269,7 @@ def test_only_the_state_directory_has_to_be_writable(space, role):
     ("sentinel", [], "HOLDFAST_SENTINEL_"),
     ("sentinel", ["--proxy", "--proxy-group", "shop", "--proxy-sentinel", "127.0.0.1", "26379"], "HOLDFAST_PROXY_"),
 ])
+@pytest.mark.quick
 def test_each_program_reads_its_own_variables_and_no_others(space, role, options, prefix):
     for mode in ("--print-config", "--check-config"):
         assert inspect(space, role, mode, *options, env=FOREIGN_VARIABLES) == inspect(space, role, mode, *options)
@@ -293,6 +296,7 @@ def test_a_rewrite_keeps_values_from_the_environment_out_of_the_config_file(spac
     assert code == 1 and "HOLDFAST_SENTINEL_AUTH_PASS" in output and "needs state-dir" in output and PASSWORD not in output
 
 
+@pytest.mark.quick
 def test_a_sentinel_and_a_proxy_run_from_the_environment_alone(space):
     node = space.node("node", NODE_CONF)
     sentinel_port, proxy_port = free_port(), free_port()

@@ -30,6 +30,7 @@ def status(space, *options, **environment):
     return done.returncode, done.stdout + done.stderr
 
 
+@pytest.mark.quick
 def test_a_group_before_during_and_after_a_failover(space):
     group = Group(space, down_after_ms=1000)
     port = group.sentinels[0].port

@@ -125,6 +125,7 @@ def test_looks_with_pauses_and_not_for_ever(space):
 
 
 @pytest.mark.ours
+@pytest.mark.quick
 def test_can_be_switched_off(space):
     primary, replica, hellos = pair(space)
     with primary.client() as client:

@@ -22,6 +22,7 @@ def replicaof_in_conf(node):
 
 
 @pytest.mark.parametrize("how", ["SIGTERM", "SHUTDOWN"])
+@pytest.mark.quick
 def test_clients_go_on_elsewhere_and_lose_nothing(space, how):
     group = Group(space, down_after_ms=PATIENT)
     old = group.primary

@@ -29,6 +29,7 @@ def master(sentinel, name):
     return dict(zip(words[::2], words[1::2]))
 
 
+@pytest.mark.quick
 def test_a_new_group_begins_and_replaces_its_primary(space):
     group = Group(space, node_conf=CONF, down_after_ms=1000)
     first = group.primary
@@ -61,6 +62,7 @@ def test_nodes_without_config_and_client_form_a_group_and_fail_over(space: Works
     wait_on(group.wait_new_primary(first, 60), 2)
 
 
+@pytest.mark.quick
 def test_hosts_are_restarted_in_turn_while_clients_write(space):
     """As an upgrade does it, with the default of shutdown-timeout: the primary hands over before it ends."""
     group = Group(space, node_conf='appendonly yes\nrepl-diskless-sync-delay 0\n', strict=True)
@@ -109,6 +111,7 @@ def test_a_sentinel_finishes_its_failover_before_it_ends(space):
     assert "+switch-master" in leader.log()
 
 
+@pytest.mark.quick
 def test_is_switched_on_and_off_in_a_running_group(space):
     group = Group(space, node_conf=CONF.replace("yes", "no", 1))
     for node in [*(n for n in group.nodes if n is not group.primary), group.primary]:

@@ -9,7 +9,7 @@ import pytest
 from harness import BIN, Workspace, patience, poll
 from joined_group import NAME, JoinedGroup, Member
 
-pytestmark = pytest.mark.ours
+pytestmark = [pytest.mark.quick, pytest.mark.ours]
 
 
 class EverysecGroup(JoinedGroup):

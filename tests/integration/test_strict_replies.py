@@ -40,6 +40,7 @@ def last_increment(node):
 
 
 @pytest.mark.parametrize("conf", [CONF, ALWAYS], ids=["memory", "always"])
+@pytest.mark.quick
 def test_a_replaced_primary_acknowledges_no_write_that_changes_nothing(space, conf):
     group = Group(space, conf=conf)
     old = serving(group)
@@ -61,6 +62,7 @@ def test_an_aborted_transaction_does_not_wait_for_the_voters(space: Workspace) -
         client.pipeline().config_rewrite().execute()
 
 
+@pytest.mark.quick
 def test_wait_counts_no_replica_of_a_minority(space):
     group = Group(space, 5)
     old = serving(group)
@@ -130,6 +132,7 @@ def test_a_voter_restarts_in_the_epoch_whose_marker_it_has_acknowledged(space):
 
 
 @pytest.mark.parametrize("preamble", ["yes", "no"])
+@pytest.mark.quick
 def test_the_only_voter_survives_a_torn_write(space, preamble):
     group = Group(space, 1, CONF + f"appendonly yes\naof-use-rdb-preamble {preamble}\n")
     primary = serving(group)

@@ -36,6 +36,7 @@ def open_tls(port, files, name="client", version=None):
     return context.wrap_socket(socket.create_connection(("127.0.0.1", port), 10 * SLOW))
 
 
+@pytest.mark.quick
 def test_plain_and_encrypted_clients_side_by_side(space, files):
     tls_port = free_port()
     node = space.node("node", files.conf() + f"tls-port {tls_port}\nio-threads 3\nio-threads-do-reads yes\n")
@@ -190,6 +191,7 @@ def test_what_does_not_work_is_not_switched_on(space, files):
         assert client.config_get("tls-port") == {"tls-port": "0"}
 
 
+@pytest.mark.quick
 def test_replicas_and_migrate_use_tls(space, files):
     space.certificates = files
     primary = space.node("primary", "tls-cluster yes\nrepl-diskless-sync-delay 0\n")
@@ -320,6 +322,7 @@ def test_a_failover_with_everything_on_tls(space, files, sentinels, capsys):
 
 
 @pytest.mark.ours
+@pytest.mark.quick
 def test_sentinels_need_no_new_handshake_after_a_promotion(space, files):
     space.certificates = files
     node = space.node("node")
@@ -363,6 +366,7 @@ def test_plain_sentinels_lead_nodes_that_replicate_over_tls(space, files):
 
 @pytest.mark.parametrize("role", ["node", "sentinel"])
 @pytest.mark.ours
+@pytest.mark.quick
 def test_metrics_over_tls(space, files, role):
     server = getattr(space, role)(role, files.conf() + "http-tls yes\n", http=True)
     curl = ["curl", "-s", "-m", str(5 * SLOW), "--cacert", files.authority, "--resolve", f"server:{server.http_port}:127.0.0.1"]

@@ -161,6 +161,7 @@ def test_ctrl_c_fails_over_and_the_old_primary_comes_back_as_a_replica(space):
 
 
 @pytest.mark.parametrize("how", ["flag", "redis-server link", "redis-sentinel link"])
+@pytest.mark.quick
 def test_other_ways_to_start_a_sentinel(space, how):
     primary = space.node("primary", "save \"\"\n")
     conf = f"sentinel monitor myprimary 127.0.0.1 {primary.port} 2\n"
@@ -178,6 +179,7 @@ def test_other_ways_to_start_a_sentinel(space, how):
     assert sentinel.cli("SENTINEL", "get-master-addr-by-name", "myprimary").split() == ["127.0.0.1", str(primary.port)]
 
 
+@pytest.mark.quick
 def test_link_named_redis_server_is_a_node(space):
     link = space.folder / "redis-server"
     link.symlink_to(space.binary("node"))
@@ -204,6 +206,7 @@ def test_conf_that_redis_sentinel_has_rewritten_loads(space):
     assert "# my own words" in text and myid in text and "known-replica" in text
 
 
+@pytest.mark.quick
 def test_append_only_can_be_switched_on_and_kept(space):
     node = space.node("node", "# kept comment\nsave \"\"\n")
     for i in range(20):

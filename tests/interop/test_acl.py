@@ -58,6 +58,8 @@ KEYS = [
     "SUBSCRIBE c d", "WATCH b", "MEMORY USAGE b",
 ]  # fmt: skip
 
+pytestmark = pytest.mark.quick
+
 
 class Two:
     """Redis's and the one under test, and connections to both."""

@@ -85,6 +85,7 @@ def hears(client, expected, many=1):
     return heard
 
 
+@pytest.mark.quick
 def test_replicas_tell_of_what_they_receive(space):
     """Of their primary's writes, also where the two have changed places; and to forget everything when all data is replaced."""
     conf = 'save ""\nrepl-diskless-sync-delay 0\n'
@@ -111,6 +112,7 @@ def test_replicas_tell_of_what_they_receive(space):
 @pytest.mark.parametrize("protocol", [2, 3])
 @pytest.mark.parametrize("mode", [[], ["BCAST", "PREFIX", "k"]], ids=["reads", "prefixes"])
 @pytest.mark.parametrize("end", ["closes", "is killed", "is reset"])
+@pytest.mark.quick
 def test_a_cache_outlives_the_connection_that_filled_it(space, protocol, mode, end):
     node = space.node("node", 'save ""\n')
     ear, reader, writer = (Hearing(node.port) for _ in range(3))
@@ -193,6 +195,7 @@ def test_a_worker_that_leaves_out_its_own_changes_pushes_out_nobodys_keys(space)
     assert len(reader.take()) < 5
 
 
+@pytest.mark.quick
 def test_readers_are_told_of_keys_that_nobody_deletes(space):
     """Those that expire, those that give way to others, and those that the server does not track any longer."""
     node = space.node("node", 'save ""\nmaxmemory-policy allkeys-lru\n')

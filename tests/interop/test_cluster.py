@@ -60,6 +60,7 @@ def test_a_manual_failover_loses_nothing(cluster):
 
 
 @pytest.mark.ours
+@pytest.mark.quick
 def test_a_primary_that_is_told_to_end_hands_over_first(space):
     """A redis-server does not, and its replica waits until it counts as dead."""
     cluster = Cluster(space, timeout=15000).create()

@@ -139,6 +139,7 @@ def same(first, second):
 
 @pytest.mark.parametrize("writer, reader", PAIRS)
 @pytest.mark.parametrize("compression", ["yes", tiers.long("no")])
+@pytest.mark.quick
 def test_the_dump_of_one_loads_in_the_other(space, writer, reader, compression):
     source = space.node("source", PLAIN + f"rdbcompression {compression}\n", kind=writer)
     with bare(source) as client:
@@ -155,6 +156,7 @@ def test_the_dump_of_one_loads_in_the_other(space, writer, reader, compression):
 
 @pytest.mark.parametrize("writer, reader", PAIRS)
 @pytest.mark.parametrize("preamble", ["yes", tiers.long("no")])
+@pytest.mark.quick
 def test_the_append_only_folder_of_one_loads_in_the_other(space, writer, reader, preamble):
     conf = LOGGED + f"aof-use-rdb-preamble {preamble}\n"
     source = space.node("source", conf, kind=writer)

@@ -112,6 +112,7 @@ def test_planned_switch_loses_no_write_and_needs_no_full_resync(space, kinds):
 
 
 @pytest.mark.ours
+@pytest.mark.quick
 def test_switch_among_ours_holds_writes_up_for_a_moment(space):
     """Replicas are asked for their offsets at once: a writer does not wait for their acknowledgement of each second."""
     primary, replica = pair(space, (None, None))

@@ -5,6 +5,8 @@ import pty
 import re
 import subprocess
 
+import pytest
+
 from harness import REDIS, SLOW, Failure, poll
 
 PLAIN = 'save ""\n'
@@ -42,6 +44,7 @@ def on_a_terminal(*argv, pattern, seconds=15):
     return shown
 
 
+@pytest.mark.quick
 def test_reports_over_all_keys(space):
     node = space.node("node", PLAIN)
     with node.client() as client:
@@ -62,6 +65,7 @@ def test_reports_over_all_keys(space):
     assert code == 0 and sorted(report.split()) == expected
 
 
+@pytest.mark.quick
 def test_pipe_of_a_file(space):
     """Mass insertion: redis-cli sends the file as it is, then an ECHO whose reply says that all was executed."""
     node = space.node("node", PLAIN)
@@ -94,6 +98,7 @@ def test_stat_and_latency(space):
     assert code == 0 and re.match(r"\d+ \d+ \d+\.\d+ \d+", line.strip()), line
 
 
+@pytest.mark.quick
 def test_monitor_into_a_file(space):
     node = space.node("node", PLAIN)
     path = space.folder / "monitored"

@@ -90,6 +90,7 @@ def cut(node, kind="master"):
 
 
 @pytest.mark.parametrize("primary_kind, replica_kind", PAIRS, ids=PAIR_NAMES)
+@pytest.mark.quick
 def test_stream_of_mixed_writes_is_equal_byte_for_byte(space, primary_kind, replica_kind):
     primary = space.node("primary", PLAIN, kind=primary_kind)
     write_mix(primary, 1)
@@ -189,6 +190,7 @@ def test_diverged_primary_is_overwritten(space, primary_kind, replica_kind):
 
 
 @pytest.mark.parametrize("primary_kind, replica_kind", PAIRS, ids=PAIR_NAMES)
+@pytest.mark.quick
 def test_authenticated_links(space, primary_kind, replica_kind):
     primary = space.node("primary", PLAIN + "requirepass secret\nmasterauth secret\n", password="secret", kind=primary_kind)
     replica = space.node(
@@ -227,6 +229,7 @@ def test_expiry_comes_from_the_primary(space, primary_kind, replica_kind):
 
 
 @pytest.mark.parametrize("primary_kind, replica_kind", PAIRS, ids=PAIR_NAMES)
+@pytest.mark.quick
 def test_wait_counts_acknowledgements(space, primary_kind, replica_kind):
     primary = space.node("primary", PLAIN, kind=primary_kind)
     replica = space.node("replica", PLAIN + f"replicaof 127.0.0.1 {primary.port}\n", kind=replica_kind)
@@ -243,6 +246,7 @@ def test_wait_counts_acknowledgements(space, primary_kind, replica_kind):
 
 
 @pytest.mark.parametrize("primary_kind, replica_kind", PAIRS, ids=PAIR_NAMES)
+@pytest.mark.quick
 def test_restarted_replica_continues_from_its_file(space, primary_kind, replica_kind):
     primary = space.node("primary", PLAIN, kind=primary_kind)
     write_mix(primary, 9, 100)
@@ -315,6 +319,7 @@ def test_large_values_stream(space, primary_kind, replica_kind):
 
 
 @pytest.mark.ours
+@pytest.mark.quick
 def test_roles_and_fields_are_shown_as_redis_shows_them(space):
     """The same topology of both makes: equal field names in equal order (but for our own at the end), equal ROLE shapes."""
     shown = {}
@@ -344,6 +349,7 @@ def test_roles_and_fields_are_shown_as_redis_shows_them(space):
     assert shown["ours"] == shown[REDIS]
 
 
+@pytest.mark.quick
 def test_replica_refuses_writes_and_shows_a_lost_link(space):
     primary = space.node("primary", PLAIN)
     replica = space.node("replica", PLAIN + f"replicaof 127.0.0.1 {primary.port}\nreplica-priority 42\n")
@@ -364,6 +370,7 @@ def test_replica_refuses_writes_and_shows_a_lost_link(space):
         assert client.set("k", "v")
 
 
+@pytest.mark.quick
 def test_min_replicas_to_write(space):
     primary = space.node("primary", PLAIN + "min-replicas-to-write 1\n")
     with primary.client() as client:

@@ -23,7 +23,6 @@ function(simulator name directory)
   add_executable(test_${name} ${sources})
   target_precompile_headers(test_${name} REUSE_FROM holdfast_pch_simulation)
   target_link_libraries(test_${name} PRIVATE simulation_kit ${ARGN} GTest::gtest_main)
-  gtest_discover_tests(test_${name} ${discovery} TEST_PREFIX ${name}. PROPERTIES TIMEOUT 3600)
 endfunction()
 
 simulation_library(simulation_kit SOURCES kit/network.cc kit/seeds.cc kit/simulation.cc kit/sockets.cc kit/wires.cc

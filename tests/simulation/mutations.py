@@ -7,6 +7,7 @@ build, in which the simulators must be up to date. The exit status is 1 if a mut
 """
 
 import argparse
+import concurrent.futures
 import dataclasses
 import json
 import os
@@ -305,6 +306,17 @@ def first_failure(binary: pathlib.Path, chosen: Simulator, seeds: int) -> str:
     raise Failure(f"none of {seeds} seeds failed (exit status {simulator.returncode}):\n{''.join(output[-10:])}")
 
 
+def is_found(mutation: Mutation, build: pathlib.Path, seeds: int) -> bool:
+    try:
+        with tempfile.TemporaryDirectory() as scratch:
+            binary = build_mutant(mutation, build, pathlib.Path(scratch))
+            print(f"{mutation.name}: found by {first_failure(binary, mutation.simulator, seeds)}", flush=True)
+        return True
+    except Failure as failure:
+        print(f"{mutation.name}: FAILED: {failure}", flush=True)
+        return False
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("names", nargs="*", help="the mutations to run (default: all)")
@@ -314,19 +326,11 @@ def main() -> int:
     if unknown := set(options.names) - {mutation.name for mutation in MUTATIONS}:
         parser.error(f"unknown mutations: {', '.join(sorted(unknown))}")
 
-    failures = 0
-    for mutation in MUTATIONS:
-        if options.names and mutation.name not in options.names:
-            continue
-        try:
-            with tempfile.TemporaryDirectory() as scratch:
-                binary = build_mutant(mutation, options.build.resolve(), pathlib.Path(scratch))
-                print(f"{mutation.name}: found by {first_failure(binary, mutation.simulator, options.seeds)}",
-                      flush=True)
-        except Failure as failure:
-            failures += 1
-            print(f"{mutation.name}: FAILED: {failure}", flush=True)
-    return 1 if failures else 0
+    chosen = [mutation for mutation in MUTATIONS if not options.names or mutation.name in options.names]
+    with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("JOBS", len(os.sched_getaffinity(0))))) as pool:
+        found = sum(pool.map(lambda mutation: is_found(mutation, options.build.resolve(), options.seeds), chosen))
+    print(f"{found} of {len(chosen)} mutations were found.")
+    return 0 if found == len(chosen) else 1
 
 
 if __name__ == "__main__":

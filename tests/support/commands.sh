@@ -1,69 +1,78 @@
 # shellcheck shell=bash
-# The commands that build and run tests, for the steps of tests/run and long_tier.sh.
+# The commands that tests/run, CI, the release gate and the search share. Source this file in the root of the checkout.
 
-readonly PYTHON=/usr/bin/python3 PREVIOUS_RELEASE=517ba414
+[[ -z ${JOBS:-} ]] || export CMAKE_BUILD_PARALLEL_LEVEL=$JOBS
+export LC_ALL=C.UTF-8 PYTHONPYCACHEPREFIX=$PWD/build/pycache PATH=$PWD/build/reference-redis:$PATH
+unset PYTHONDONTWRITEBYTECODE
+
+readonly PYTHON=/usr/bin/python3 LOGS=$PWD/build/logs
 # These are all tests with real processes, except those of the packages and the image, which have steps of their own.
 # shellcheck disable=SC2034
 readonly SUITE=(tests/integration tests/interop --ignore=tests/integration/test_{package,package_proxy,package_smoke,upgrading,image}.py)
+mkdir -p "$LOGS"
+
+# usage <script>: prints the comment at its top.
+usage() { sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$1"; }
+
+# install_for <section of packages.txt>...: installs those packages, and everything that CI needs.
+install_for() {
+  deploy/install-packages --node build test ci "$@"
+  tests/support/reference_redis
+  local installed=tests/interop/node_modules/.holdfast-lock
+  if ! cmp -s tests/interop/package-lock.json "$installed"; then
+    (cd tests/interop && npm ci --no-audit --no-fund --loglevel=error --fetch-retries=5)
+    cp tests/interop/package-lock.json "$installed"
+  fi
+}
 
 # build <preset> <target>...
-build() { cmake --preset "$1" && cmake --build --preset "$1" -j "$JOBS" --target "${@:2}"; }
+build() { deploy/demo.d/build "$@"; }
 
-# Builds the previous release from this repository's history and exports HOLDFAST_PREVIOUS_BIN, unless that is already set.
-# The programs are cached beside the other peers under the commit's name, so an earlier release is never mistaken for this one.
-# The tests need only their behaviour, so they are not optimized, which shortens the build.
-build_previous() {
-  [[ -z ${HOLDFAST_PREVIOUS_BIN:-} ]] || return 0
-  local cached=${XDG_CACHE_HOME:-$HOME/.cache}/holdfast-peers/holdfast-$PREVIOUS_RELEASE source=build/previous-$PREVIOUS_RELEASE
-  if [[ ! -e $cached/whole ]]; then
-    git archive --prefix="$source/" "$PREVIOUS_RELEASE" | tar -x || return
-    (cd "$source" && cmake --preset release '-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -w' &&
-      cmake --build --preset release -j "$JOBS" --target holdfast-node holdfast-sentinel) || return
-    install -D -t "$cached/bin" "$source"/build/release/bin/holdfast-{node,sentinel} || return
-    touch "$cached/whole"
-  fi
-  export HOLDFAST_PREVIOUS_BIN=$cached/bin
+# Gives the tests the programs of the previous release, which are built unless the caller has named them.
+use_previous_release() {
+  [[ -n ${HOLDFAST_PREVIOUS_BIN:-} ]] || HOLDFAST_PREVIOUS_BIN=$(tests/support/build_release "$(<tests/support/previous_release)")
+  export HOLDFAST_PREVIOUS_BIN
 }
 
-# build_ahead <preset> <target>: starts a later stage's build, which uses only the CPU time that the running tests leave idle.
-# That stage completes the build and reports its errors.
-build_ahead() {
-  cmake --preset "$1" &>/dev/null || return 0
-  chrt --idle 0 ninja -C "build/$1" -j "$JOBS" "$2" &>/dev/null &
-  builder=$!
-  trap stop_building_ahead EXIT
+# Adds the cases that are marked `long`. Some of them need 0.4.0, as a peer that is missing newer features.
+use_long_cases() {
+  use_previous_release
+  [[ -n ${HOLDFAST_0_4_BIN:-} ]] || HOLDFAST_0_4_BIN=$(tests/support/build_release 517ba414)
+  export HOLDFAST_0_4_BIN HOLDFAST_LONG=1
 }
 
-builder=''
-stop_building_ahead() {
-  if jobs -pr | grep -qxF "${builder:-none}"; then kill "$builder" && wait "$builder"; fi
-  builder=''
-}
-
-# launch <preset> <command>...
+# launch <build> <command>...
 # GCC 12's ThreadSanitizer fails to start under the address randomization of newer kernels.
 launch() {
   if [[ $1 == tsan ]] && setarch -R true 2>/dev/null; then setarch -R "${@:2}"; else "${@:2}"; fi
 }
 
-# gtest <preset> [--skip PATTERNS] <test set>...: runs the test binaries that tests/CMakeLists.txt lists under those names.
-gtest() { launch "$1" "$PYTHON" tests/support/unit_tests.py --junit "$REPORT" "build/$1" "${@:2}"; }
+# gtest <build> <labels>: runs the test binaries that have one of these labels, such as 'unit|simulator', in tests/CMakeLists.txt.
+# Some of them mostly wait, so one more runs than there are cores.
+gtest() {
+  launch "$1" ctest --test-dir "build/$1" -L "^($2)\$" -j "${JOBS:-$(($(nproc) + 1))}" --no-tests=error --output-on-failure \
+    --output-junit "$LOGS/${STEP:-unit}.xml"
+}
 
-# pytest <preset> <argument>...: runs tests with real processes. Outside the long tier, which has its own limit, a test that hangs
-# shows where after 10 minutes, and the run ends after 40.
+# pytest <build> <argument>...: runs tests with real processes. A test that hangs shows where after 10 minutes.
 pytest() {
-  local limit=(timeout --foreground --signal INT --kill-after 60 2400) hang=600
-  [[ -z ${HOLDFAST_LONG:-} ]] || limit=() hang=0
-  HOLDFAST_BIN=$PWD/build/$1/bin launch "$1" "${limit[@]}" \
-    "$PYTHON" -m pytest -c tests/pytest.ini --rootdir tests --junitxml "$REPORT" -o "faulthandler_timeout=$hang" "${@:2}"
+  HOLDFAST_BIN=$PWD/build/$1/bin launch "$1" "$PYTHON" -m pytest -c tests/pytest.ini --rootdir tests \
+    --junitxml "$LOGS/${STEP:-integration}.xml" -o faulthandler_timeout=600 "${@:2}"
 }
 
 # The tests mostly wait, so there are more workers than cores. A file stays on one worker, because its tests share fixtures.
-pytest_by_file() { pytest release -n "${WORKERS:-8}" --dist loadfile "$@"; }
+pytest_by_file() { pytest "$1" -n "${WORKERS:-8}" --dist loadfile "${@:2}"; }
 
-npm_packages() {
-  local installed=tests/interop/node_modules/.holdfast-lock
-  cmp -s tests/interop/package-lock.json "$installed" && return
-  (cd tests/interop && npm ci --no-audit --no-fund --loglevel=error --fetch-retries=5) &&
-    cp tests/interop/package-lock.json "$installed"
+# kubernetes <build> <pytest argument>...: exits with 77 if this machine cannot run a cluster.
+kubernetes() {
+  HOLDFAST_CI='' tests/kubernetes/bed --check || exit 77
+  use_long_cases
+  HOLDFAST_BIN=$PWD/build/$1/bin HOLDFAST_TIME_LIMITS=1 tests/kubernetes/bed "$PYTHON" -m pytest -n 2 "${@:2}"
+}
+
+# image <build>: builds the container image from a local copy of Debian, and tests it.
+image() {
+  rm -rf build/image-base
+  tests/support/image_base build/image-base
+  HOLDFAST_LONG=1 HOLDFAST_IMAGE_BASE=$PWD/build/image-base pytest "$1" --no-skips tests/integration/test_image.py
 }

@@ -16,7 +16,7 @@ from guides import blocks
 from harness import BIN, ROOT, Failure, poll
 
 RUN = os.environ.get("PYTEST_XDIST_TESTRUNUID", str(uuid.uuid4()))
-needs_release_build = pytest.mark.skipif(BIN.parent.name != "release", reason="packages are made of the release build")
+needs_release_build = pytest.mark.skipif(BIN.parent.name not in ("dev", "release", "guided"), reason="this build cannot be packaged")
 
 
 def _block_with(text):
@@ -35,7 +35,7 @@ def make_packages():
         fcntl.flock(made_by, fcntl.LOCK_EX)
         made_by.seek(0)
         if made_by.read() != RUN:
-            _type("\n".join(MAKE))
+            _type("\n".join(MAKE) if BIN.parent.name == "release" else f"cmake --build {BIN.parent} --target deb")
             (package,) = folder.glob("holdfast_*.deb")
             _type(f"cd {folder} && rm -rf old && dpkg-deb -R {package} old")
             control = folder / "old/DEBIAN/control"
@@ -51,9 +51,8 @@ def make_packages():
     return folder
 
 
-def make_previous_package(programs: pathlib.Path, directory: pathlib.Path) -> pathlib.Path:
-    """Packs the previous release's programs with its own units, maintainer scripts and samples, which come from Git."""
-    commit = re.search(r"PREVIOUS_RELEASE=(\w+)", (ROOT / "tests/support/commands.sh").read_text())[1]
+def make_previous_package(programs: pathlib.Path, directory: pathlib.Path, commit: str) -> pathlib.Path:
+    """Packs an earlier release's programs with its own units, maintainer scripts and samples, which come from Git."""
     _type(f"""
         cd {directory}
         git -C {ROOT} archive {commit} | tar -x
@@ -89,7 +88,7 @@ def start_group(machine):
 
 
 def _type(commands):
-    """Runs the commands in the checkout whose build/release/bin is under test."""
+    """Runs the commands in the checkout whose build is under test."""
     done = subprocess.run(["bash", "-e", "-c", commands], cwd=BIN.parents[2], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True, check=False)
     if done.returncode:

@@ -1,8 +1,8 @@
-"""Decides which cases run in the fast tier, in CI and in the long tier. tests/run sets these variables.
+"""Decides which cases tests/run, CI and the release gate run. docs/testing.md explains the markers.
 
-HOLDFAST_CI    Adds the cases that are marked `ci`, and makes a missing peer a failure.
-HOLDFAST_LONG  Adds the cases that are marked `ci` or `long`.
-HOLDFAST_DRAW  The text from which CI draws its share of the long tier's cases. tests/run uses the commit's hash.
+HOLDFAST_CI    Makes a missing peer a failure.
+HOLDFAST_LONG  Adds the cases that are marked `long`.
+HOLDFAST_DRAW  The text from which CI draws its share of the long cases. By default, CI uses the commit's hash.
 """
 
 import hashlib
@@ -17,8 +17,16 @@ LONG = bool(os.environ.get("HOLDFAST_LONG"))
 DRAW = os.environ.get("HOLDFAST_DRAW", "")
 
 
-def includes(item: pytest.Item) -> bool:
-    return LONG or (not item.get_closest_marker("long") and (CI or not item.get_closest_marker("ci")))
+def tier_of(item: pytest.Item) -> str:
+    """Returns the first tier that runs this case. A quick test may have parameters that are not quick."""
+    markers = {marker.name for marker in item.iter_markers()}
+    if "long" in markers:
+        return "gate"
+    return "quick" if "quick" in markers and not markers & {"ci", "timing"} else "ci"
+
+
+def includes(item: pytest.Item, tier: str | None) -> bool:
+    return tier_of(item) == tier if tier else LONG or tier_of(item) != "gate"
 
 
 def draw(names: Iterable[str], count: int, seed: str = DRAW) -> list[str]:
@@ -27,7 +35,7 @@ def draw(names: Iterable[str], count: int, seed: str = DRAW) -> list[str]:
 
 
 def cases(names: Iterable[str], fast: Iterable[str] = (), ci: Iterable[str] = ()) -> list:
-    """Returns the names as a test's parameters. Those that are in neither `fast` nor `ci` run only in the long tier."""
+    """Returns the names as a test's parameters. Those that are in neither `fast` nor `ci` are marked `long`."""
     marks = dict.fromkeys(names, pytest.mark.long)
     chosen = dict.fromkeys(ci, pytest.mark.ci) | dict.fromkeys(fast, ())
     assert chosen.keys() <= marks.keys(), f"these cases do not exist: {chosen.keys() - marks.keys()}"
@@ -35,7 +43,7 @@ def cases(names: Iterable[str], fast: Iterable[str] = (), ci: Iterable[str] = ()
 
 
 def long(*values: object):
-    """Returns one set of a test's parameters that runs only in the long tier."""
+    """Returns one set of a test's parameters that is marked `long`."""
     return pytest.param(*values, marks=pytest.mark.long)
 
 
