@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sentinel/core/failover/failover_writer.h"
+#include "sentinel/core/observation/affiliation.h"
 
 namespace holdfast::sentinel {
 
@@ -29,6 +30,10 @@ Millis starvation_allowance(const Step& step, const MonitoredPrimary& p) {
   return std::clamp(spare, Millis(0), kRoundTrips * p.node->sick->wait);
 }
 
+Millis handover_limit(const Step& step, const MonitoredPrimary& p) {
+  return pause_limit(p.settings) + starvation_allowance(step, p);
+}
+
 // Returns whether the link has been down for long. `since` keeps when that was first seen.
 bool is_lost(Step& step, const Node& node, std::optional<Instant>& since) {
   if (node.command.up()) {
@@ -51,18 +56,24 @@ bool PlannedHandover::is_possible(const MonitoredPrimary& p, const Node& target)
 }
 
 void PlannedHandover::begin(Step& step, MonitoredPrimary& p) {
-  Failover& failover = FailoverWriter::failover(p);
-  const Millis limit = pause_limit(p.settings) + starvation_allowance(step, p);
-  const RequestId order = connections_.send_after_save(step, p.node->command,
-                                                       Request{.kind = Request::Kind::hand_over,
-                                                               .target = p.node->as_called(failover.promoted->address),
-                                                               .time_limit = limit,
-                                                               .renames = p.settings.renames},
-                                                       p.id);
-  failover.handover = Handover{.phase = Handover::Phase::running,
-                               .order = order,
-                               .deadline = step.now + limit + kTakeoverLimit,
-                               .looked_at = step.now};
+  FailoverWriter::failover(p).handover = Handover{.phase = Handover::Phase::running,
+                                                  .deadline = step.now + handover_limit(step, p) + kTakeoverLimit,
+                                                  .looked_at = step.now};
+  send_order(step, p);
+}
+
+// A new connection may lead to another group's primary, so FAILOVER waits for the first INFO on it. A stalled primary
+// has until the handover's deadline to reply.
+void PlannedHandover::send_order(Step& step, MonitoredPrimary& p) {
+  Handover& handover = FailoverWriter::failover(p).handover;
+  if (handover.sent || !may_command(*p.node)) return;
+  handover.sent = true;
+  handover.order = connections_.send_after_save(step, p.node->command,
+                                                Request{.kind = Request::Kind::hand_over,
+                                                        .target = p.node->as_called(p.failover->promoted->address),
+                                                        .time_limit = handover_limit(step, p),
+                                                        .renames = p.settings.renames},
+                                                p.id);
 }
 
 bool PlannedHandover::goes_on(Step& step, MonitoredPrimary& p) {
@@ -79,6 +90,7 @@ bool PlannedHandover::goes_on(Step& step, MonitoredPrimary& p) {
   } else if (step.due(handover.deadline)) {
     give_up(step, p, "timeout");
   } else {
+    send_order(step, p);
     ask_target(step, p);
   }
   return true;
@@ -115,7 +127,8 @@ void PlannedHandover::give_up(Step& step, MonitoredPrimary& p, std::string why) 
     return connections_.send(step, node.command, Request{.kind = kind, .renames = p.settings.renames}, p.id);
   };
   // The abort cannot wait for INFO on a new connection, because a stalled primary must find it when it resumes.
-  const bool needless = (handover.refused && failover.order_given.coordinated) || p.node->belongs_to_other_group;
+  const bool needless =
+      !handover.sent || (handover.refused && failover.order_given.coordinated) || p.node->belongs_to_other_group;
   if (p.node->command.up() && !needless) handover.order = send(*p.node, Request::Kind::keep_role);
   if (failover.promoted->command.up()) handover.last_look = send(*failover.promoted, Request::Kind::role);
   step.look_again();

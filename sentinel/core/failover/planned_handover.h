@@ -21,7 +21,7 @@ class PlannedHandover {
   // Returns whether it can begin. Requires that INFO is fresh.
   static bool is_possible(const MonitoredPrimary& p, const Node& target);
 
-  // Sends the order. The target is the replica that the failover has selected.
+  // Sends the order, once the primary is identified. The target is the replica that the failover has selected.
   void begin(Step& step, MonitoredPrimary& p);
   // Polls the target's role. Returns false once the hand-over has failed for good; Handover has the reason.
   bool goes_on(Step& step, MonitoredPrimary& p);
@@ -29,6 +29,7 @@ class PlannedHandover {
   void answered(Step& step, MonitoredPrimary& p, const Reply& reply);
 
  private:
+  void send_order(Step& step, MonitoredPrimary& p);
   void ask_target(Step& step, MonitoredPrimary& p);
   void give_up(Step& step, MonitoredPrimary& p, std::string why);
 

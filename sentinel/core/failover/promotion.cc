@@ -20,7 +20,6 @@ constexpr Millis kRefusalPatience{2500};  // then another replica is tried, if t
 constexpr Millis kNoReplicaPause{1000};
 constexpr Millis kSlowReplicaWait{1000};
 constexpr Millis kOptionalCatchUp{2000};
-constexpr Millis kIdentificationWait{2000};  // as long as the shortest handover may take
 
 // Returns whether this failover is only for a primary that came back empty, and no replica has more data any longer.
 bool nothing_left_to_save(const MonitoredPrimary& p) {
@@ -155,13 +154,7 @@ void Promotion::select(Step& step, MonitoredPrimary& p) {
   step.notify(Event::failover_state_send_slaveof_noone, p, *best);
 }
 
-// A new connection may lead to another group's primary, so FAILOVER waits for the first INFO on it.
 void Promotion::begin_handover(Step& step, MonitoredPrimary& p) {
-  if (!may_command(*p.node)) {
-    if (p.node->command.up() && !p.node->identified && !step.due(p.failover->state_since + kIdentificationWait)) return;
-    FailoverWriter::failover(p).handover.failure = "the master cannot be reached";
-    return end_handover(step, p);
-  }
   handover_.begin(step, p);
   enter(step, p, FailoverState::wait_promotion);
   step.notify(Event::failover_state_wait_promotion, p, *p.failover->promoted);

@@ -111,7 +111,8 @@ bool Connections::ping(Step& step, Link& link, Millis period, Millis down_after,
   if (link.ping_pending_since) {
     // Behind a cut that has ended, a connection stands still for as long as the cut took: TCP tries less and less often.
     // One that has not answered at all leads to an instance that is busy, and another one would help no more.
-    Instant hung = std::max(*link.ping_pending_since, link.busy_at) + down_after / 2;
+    // Closing one that has just resumed would lose the commands that were waiting for its first reply.
+    Instant hung = std::max({*link.ping_pending_since, link.busy_at, link.last_reply}) + down_after / 2;
     if (!link.has_answered) hung = std::max(hung, link.connect_started + step.timings.min_link_reconnect_period);
     if (step.due(hung)) {
       close(step, link);

@@ -47,6 +47,7 @@ struct Handover {
   Instant deadline;
   Instant looked_at;
   std::optional<Instant> primary_lost, target_lost;  // their command links are down since then
+  bool sent = false;                                 // FAILOVER has been sent to the primary
   bool refused = false;                              // given up because the primary answered an error
   bool without_target = false;                       // or because the target is gone
   std::string failure;                               // why it was given up

@@ -82,14 +82,15 @@ TEST_F(UnidentifiedNode, AStrangersScriptIsNotKilled) {
   EXPECT_EQ(server(kReplica2).count(Request::Kind::script_kill), 0U);
 }
 
-TEST_F(UnidentifiedNode, AHandoverWaitsForInfoOnANewConnection) {
+TEST_F(UnidentifiedNode, AHandoverWaitsUntilItsDeadlineForInfoOnANewConnection) {
   server(kPrimary).silent = true;
   disconnect(kPrimary);
   order_failover();
+  run_for(2500ms);
   EXPECT_EQ(server(kPrimary).count(Request::Kind::hand_over), 0U);
   wake(kPrimary);
   run_for(5ms);
-  EXPECT_EQ(server(kPrimary).count(Request::Kind::hand_over), 1U);
+  EXPECT_EQ(server(kPrimary).count(Request::Kind::hand_over), 1U) << testing::PrintToString(notices);
   EXPECT_EQ(core.primary_address("mymaster"), kReplica1);
 }
 
@@ -97,8 +98,9 @@ TEST_F(UnidentifiedNode, APrimaryThatNeverRepliesIsReplacedWithoutAHandover) {
   server(kPrimary).silent = true;
   disconnect(kPrimary);
   order_failover();
-  run_for(2s);
+  run_for(3s);
   EXPECT_EQ(server(kPrimary).count(Request::Kind::hand_over), 0U);
+  EXPECT_EQ(server(kPrimary).count(Request::Kind::keep_role), 0U);
   EXPECT_EQ(core.primary_address("mymaster"), kReplica1);
 }
 
