@@ -83,17 +83,19 @@ def test_the_jobs_of_the_search_are_valid_and_set_only_variables_that_a_test_rea
         assert set(re.findall(r"HOLDFAST_\w+", job.commands)) <= set(known), job.name
 
 
-def test_searches_keep_to_their_time_and_shares_and_together_run_every_job() -> None:
-    earlier: list[str] = []
-    seconds = 6 * 3600
-    for _ in range(25):
-        spent = dict.fromkeys(search.SHARES, 0.0)
-        while job := search.next_job(search.JOBS, spent, earlier, seconds - sum(spent.values())):
-            spent[job.kind] += 60 * job.minutes
-            earlier.append(job.name)
-        assert 0.99 * seconds <= sum(spent.values()) <= seconds
-        assert {kind: time / seconds for kind, time in spent.items()} == pytest.approx(search.SHARES, abs=0.05)
-    assert set(earlier) == {job.name for job in search.JOBS}
+@pytest.mark.parametrize("hours", [2, 6])
+def test_searches_keep_to_their_time_and_shares_and_together_run_every_job(hours: int) -> None:
+    history: list[tuple[str, float]] = []
+    shares = dict.fromkeys(search.SHARES, 0.0)
+    for _ in range(150 // hours):
+        seconds_left = 3600.0 * hours
+        while job := search.next_job(search.JOBS, history, seconds_left):
+            seconds_left -= 60 * job.minutes
+            shares[job.kind] += job.minutes / (150 * 60)
+            history.append((job.name, 60 * job.minutes))
+        assert 0 <= seconds_left < 60
+    assert shares == pytest.approx(search.SHARES, abs=0.05)
+    assert dict(history).keys() == {job.name for job in search.JOBS}
 
 
 @pytest.fixture
@@ -112,9 +114,16 @@ def test_a_search_records_a_fresh_seed_for_each_run_and_does_not_retry_a_failure
 
 
 def test_a_job_that_hangs_is_stopped_and_leaves_no_process(record: pathlib.Path) -> None:
-    assert search.run_step("slow", "sleep 300 & echo $! >pid; wait", 5) == "hung"
+    assert search.run_step("slow", "trap 'touch cleaned' EXIT; sleep 300 & echo $! >pid; wait", 5) == "hung"
+    assert (record.parent / "cleaned").exists()
     program = pathlib.Path("/proc", (record.parent / "pid").read_text().strip(), "exe")
     poll(lambda: not program.exists(), 20, "the job's background process has ended")
+
+
+def test_a_job_that_skips_every_test_has_not_passed(record: pathlib.Path) -> None:
+    tests = "pytest dev --kind=redis tests/integration/test_backup.py"
+    assert search.run_step("none", tests, 300) == "skipped"
+    assert search.run_step("some", f"{tests} tests/integration/test_power_cut_model.py", 300) == "passed"
 
 
 @pytest.mark.parametrize("options, summary", [([], "1 skipped"), (["--no-skips"], "1 error"), (["--repeat=3"], "3 skipped")])

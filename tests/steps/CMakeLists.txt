@@ -17,8 +17,9 @@ function(step name minutes)
     set(launcher chrt --idle 0)
   endif()
   math(EXPR seconds "${minutes} * 60")
-  add_test(NAME ${name} COMMAND ${launcher} ${PROJECT_SOURCE_DIR}/step ${name} "${ARG_RUN}")
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${seconds} RESOURCE_LOCK "${resources}" FIXTURES_SETUP ${name}
+  math(EXPR last_resort "${seconds} + 120")  # CTest kills a step without letting it clean up.
+  add_test(NAME ${name} COMMAND ${launcher} ${PROJECT_SOURCE_DIR}/step ${name} ${seconds} "${ARG_RUN}")
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${last_resort} RESOURCE_LOCK "${resources}" FIXTURES_SETUP ${name}
                        FIXTURES_REQUIRED "${ARG_NEEDS}")
   if(ARG_OPTIONAL)
     set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)

@@ -14,7 +14,8 @@ step(slow-cases 40 WAITS NEEDS build-dev build-previous RUN [=[
   use_previous_release
   echo "HOLDFAST_DRAW=$HOLDFAST_DRAW selects the same cases again."
   pytest dev -n 4 -m 'ci and not timing' "${SUITE[@]}"]=])
-step(guarantees 5 NEEDS processes timing slow-cases RUN [=[
+step(guarantees 20 NEEDS processes timing slow-cases RUN [=[
+  [[ -n ${QUICK_TESTS_PASSED:-} ]] || STEP=integration tests/run integration
   "$PYTHON" tests/integration/support/guarantees.py "$LOGS"/{integration,processes,timing,slow-cases}.xml]=])
 step(io-threads 20 NEEDS build-dev RUN [=[
   HOLDFAST_IO_THREADS=3 pytest_by_file dev \

@@ -14,14 +14,14 @@ step(processes 120 WAITS NEEDS build-packages build-previous RUN [=[
   pytest_by_file guided -m 'not timing' "${SUITE[@]}" --ignore=tests/integration/test_events.py]=])
 step(events 90 WAITS NEEDS build-packages build-previous RUN [=[
   use_long_cases
-  pytest guided -n 4 tests/integration/test_events.py -k 'not whole-']=])
+  pytest guided -n 4 tests/integration/test_events.py -k 'not whole-cache']=])
 step(timing 40 NEEDS build-packages build-previous RUN [=[
   use_long_cases
   pytest guided -n 2 --dist loadfile -m timing "${SUITE[@]}"]=])
 step(io-threads 40 NEEDS build-packages build-previous RUN [=[
   use_previous_release
   HOLDFAST_IO_THREADS=3 pytest_by_file guided -m 'not ci and not timing' "${SUITE[@]}"]=])
-step(crashes 30 WAITS NEEDS build-packages RUN "HOLDFAST_CRASH_ROUNDS=100 pytest guided -n 2 tests/integration/test_crash.py")
+step(crashes 30 WAITS NEEDS build-packages RUN "HOLDFAST_CRASH_ROUNDS=100 pytest guided tests/integration/test_crash.py")
 step(failover-times 30 NEEDS build-packages RUN [=[
   HOLDFAST_TIME_LIMITS=1 pytest guided tests/integration/test_{failover_time,planned_failover,cluster_failover_time}.py]=])
 step(redis-suite 60 WAITS OPTIONAL NEEDS build-packages RUN [=[
@@ -37,13 +37,13 @@ step(packages 60 WAITS NEEDS build-packages build-previous RUN [=[
   pytest guided --no-skips -n 2 --dist loadfile tests/integration/test_{package,package_proxy,package_smoke,upgrading}.py]=])
 step(tarball 30 WAITS NEEDS build-packages RUN "HOLDFAST_BIN=$PWD/build/guided/bin tests/systems/tarball")
 step(image 30 WAITS NEEDS build-packages RUN "HOLDFAST_IMAGE_PACKAGES=$PWD/build/gate image guided")
-step(kubernetes 60 NEEDS build-packages build-previous RUN "kubernetes guided tests/kubernetes/test_upgrades.py")
+step(kubernetes 60 NEEDS build-packages build-previous RUN "kubernetes guided tests/kubernetes/test_{guide,upgrades}.py")
 step(debian13 30 RUN "tests/systems/debian --demo 13")
 step(arm64 40 RUN "tests/systems/arm64 --demo")
 
 step(build-release 120 COMPUTES RUN "build release programs unit_tests simulators")
 step(unit 20 NEEDS build-release RUN "gtest release unit")
-step(simulators 60 COMPUTES NEEDS build-release RUN "gtest release simulator")
+step(simulators 60 COMPUTES NEEDS build-release RUN "HOLDFAST_SIM_SEEDS=2000 gtest release simulator")
 step(fresh-seeds 30 NEEDS build-release RUN "tests/search 10m simulators")
 step(mutations 90 COMPUTES NEEDS build-release RUN [=["$PYTHON" tests/simulation/mutations.py]=])
 step(costs 40 NEEDS build-release RUN "tests/bench/costs")

@@ -6,8 +6,6 @@ build/logs/search/record.tsv, beside its log. The exit status is 1 if a job fail
 """
 
 import argparse
-import collections
-import contextlib
 import datetime
 import os
 import pathlib
@@ -17,15 +15,15 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Mapping
+from collections.abc import Iterable
 
 from search_jobs import JOBS, SHARES, Job
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RECORD = ROOT / "build/logs/search/record.tsv"
 SEEDS = range(1_000_000, 2_000_000_000)  # These lie above the fixed seeds of the tests, and fit into 31 bits.
+RUNS_IN_SHARES = 300  # The shares apply to this many runs, so that a long search of one kind is soon forgotten.
 PREPARATION_LIMIT = 2 * 3600
-CLEANUP_LIMIT = 60
 
 
 def duration(text: str) -> float:
@@ -38,34 +36,32 @@ def is_named(job: Job, name: str) -> bool:
     return name in (job.kind, job.name, re.sub(r"-\d+$", "", job.name))
 
 
-def next_job(jobs: list[Job], spent: Mapping[str, float], earlier: list[str], seconds_left: float) -> Job | None:
-    """Chooses a job by the seconds that each kind has had, and by the names of the earlier runs in their order."""
-    last_run = {name: index for index, name in enumerate(earlier)}
+def next_job(jobs: list[Job], history: list[tuple[str, float]], seconds_left: float) -> Job | None:
+    """Chooses a job, given the name and the seconds of each earlier run. The history spans searches, so that short ones too
+    reach the long jobs in the end."""
+    kinds = {job.name: job.kind for job in jobs}
+    last_run = {name: index for index, (name, _) in enumerate(history)}
+    spent = dict.fromkeys(SHARES, 0.0)
+    for name, seconds in history[-RUNS_IN_SHARES:]:
+        if name in kinds:
+            spent[kinds[name]] += seconds
 
-    def priority(job: Job) -> tuple[float, float, int]:
-        return spent.get(job.kind, 0) / SHARES[job.kind], -SHARES[job.kind], last_run.get(job.name, -1)
+    def fitting(candidates: Iterable[Job]) -> list[Job]:
+        return [job for job in candidates if 60 * job.minutes <= seconds_left]
 
-    fitting = [job for job in jobs if 60 * job.minutes <= seconds_left]
-    # In a short search, one long job must not take the time of all other kinds.
-    per_share = (seconds_left + sum(spent.values())) / sum(SHARES[kind] for kind in {job.kind for job in jobs} or SHARES)
-    within_share = [job for job in fitting if spent.get(job.kind, 0) + 60 * job.minutes <= per_share * SHARES[job.kind]]
-    return min(within_share or fitting, key=priority, default=None)
+    # A job is overtaken within its kind only if nothing else can run, because short jobs would otherwise starve the long ones.
+    queue = sorted(jobs, key=lambda job: last_run.get(job.name, -1))
+    candidates = fitting({job.kind: job for job in reversed(queue)}.values()) or fitting(queue)[:1]
+    return min(candidates, key=lambda job: (spent[job.kind] + 60 * job.minutes) / SHARES[job.kind], default=None)
 
 
 def run_step(name: str, commands: str, limit: float) -> str:
     """Runs the commands and returns their result. None of their processes is left behind."""
-    command = ["env", "--default-signal=INT", ROOT / "tests/steps/step", f"search/{name}", commands]
-    step = subprocess.Popen(command, stdout=subprocess.DEVNULL, process_group=0)
-    try:
-        return {0: "passed", 77: "skipped"}.get(step.wait(limit), "failed")
-    except subprocess.TimeoutExpired:
-        return "hung"
-    finally:
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(step.pid, signal.SIGINT)  # This lets the tests remove their directories and namespaces.
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                step.wait(CLEANUP_LIMIT)
-            os.killpg(step.pid, signal.SIGKILL)
+    with subprocess.Popen([ROOT / "tests/steps/step", f"search/{name}", str(round(limit)), commands], stdout=subprocess.DEVNULL) as step:
+        try:
+            return {0: "passed", 77: "skipped", 124: "hung"}.get(step.wait(), "failed")
+        finally:
+            step.terminate()
 
 
 def run_job(job: Job, seed: int, record: pathlib.Path) -> tuple[str, float]:
@@ -91,13 +87,13 @@ def run_job(job: Job, seed: int, record: pathlib.Path) -> tuple[str, float]:
 def search(jobs: list[Job], seconds: float, record: pathlib.Path) -> list[str]:
     """Returns the result of each run. A job that does not pass is not run again."""
     jobs = random.sample(jobs, len(jobs))  # Machines without a record should not all start with the same jobs.
-    earlier = re.findall(r"^[^\t]*\t[^\t]*\t([^\t]+)", record.read_text(), re.M) if record.exists() else []
-    spent: dict[str, float] = collections.defaultdict(float)
+    rows = re.findall(r"\t(\S+)\t\d+\t(\d+)\t\w+$", record.read_text(), re.M) if record.exists() else []
+    history = [(name, float(took)) for name, took in rows]
     results = []
-    while job := next_job(jobs, spent, earlier, seconds - sum(spent.values())):
+    while job := next_job(jobs, history, seconds):
         result, took = run_job(job, random.choice(SEEDS), record)
-        spent[job.kind] += took
-        earlier.append(job.name)
+        seconds -= took
+        history.append((job.name, took))
         results.append(result)
         if result != "passed":
             jobs.remove(job)

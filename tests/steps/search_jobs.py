@@ -69,6 +69,8 @@ JOBS = [
     *soak("crash", 30, "CRASH_ROUNDS=1000 CRASH_SEED=$SEED", "integration/test_crash.py"),
     *soak("differential", 30, "DIFFERENTIAL_COMMANDS=200000 DIFFERENTIAL_SEED=$SEED", "integration/test_{differential,small_values}.py", 3),
     *soak("differential-newer", 15, "DIFFERENTIAL_SEED=$SEED", "integration/test_{differential_newer,sites_differential}.py"),
+    *soak("peers", 15, "BORDERS_SEED=$SEED CACHING_SEED=$SEED STREAM_SEED=$SEED",
+          "{interop/test_later_servers,interop/test_caching,integration/test_stream_peers}.py", 1, WITH_PEERS),
     *soak("scripts", 30, "SCRIPTS=100000 DIFFERENTIAL_SEED=$SEED", "integration/test_scripts.py", 2),
     *soak("crowd", 2, "CROWD_SEED=$SEED CROWD_SEEDS=10 CROWD_SECONDS=5", "integration/test_crowd.py"),
     *soak("states", 20, "STATES=all STATES_SEED=$SEED", "integration/test_server_states.py"),
@@ -92,7 +94,8 @@ JOBS = [
     *soak("cluster", 25, "TIME_LIMITS=1 CLUSTER_FAILOVERS=20", "{interop/test_cluster_clients,integration/test_cluster_partitions}.py", 2),
     *soak("slow-link", 15, "TIME_LIMITS=1 LINK_SECONDS=60 LINK_CUT=30", "integration/test_slow_link.py"),
 
-    *variant("io-threads", 30, 'HOLDFAST_IO_THREADS=3 pytest_by_file release "${SUITE[@]}"', 3, WITH_PEERS),
+    *variant("io-threads", 30, 'HOLDFAST_IO_THREADS=3 pytest_by_file release -m "not timing" "${SUITE[@]}"', 3, WITH_PEERS),
+    *variant("io-threads-timing", 10, 'HOLDFAST_IO_THREADS=3 pytest release -m timing "${SUITE[@]}"', 1, WITH_PEERS),
     *variant("time-limits", 35, 'HOLDFAST_TIME_LIMITS=1 pytest release "${SUITE[@]}"', 8, WITH_PEERS),
     *variant("time-limits-unit", 5, "HOLDFAST_TIME_LIMITS=1 JOBS=1 gtest release unit", 1, "install_for gate; build release unit_tests"),
     *variant("processes-asan", 35, 'HOLDFAST_SLOW=4 pytest asan -n 2 --dist loadfile "${SUITE[@]}"', 8,

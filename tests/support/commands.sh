@@ -55,8 +55,11 @@ gtest() {
 }
 
 # pytest <build> <argument>...: runs tests with real processes. A test that hangs shows where after 10 minutes.
+# If PYTEST_LIMIT is set, the run is interrupted after that time.
 pytest() {
-  HOLDFAST_BIN=$PWD/build/$1/bin launch "$1" "$PYTHON" -m pytest -c tests/pytest.ini --rootdir tests \
+  local limit=()
+  [[ -z ${PYTEST_LIMIT:-} ]] || limit=(timeout --foreground --signal INT --kill-after 60 "$PYTEST_LIMIT")
+  HOLDFAST_BIN=$PWD/build/$1/bin launch "$1" "${limit[@]}" "$PYTHON" -m pytest -c tests/pytest.ini --rootdir tests \
     --junitxml "$LOGS/${STEP:-integration}.xml" -o faulthandler_timeout=600 "${@:2}"
 }
 
