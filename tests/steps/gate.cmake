@@ -55,7 +55,7 @@ step(build-tsan 120 COMPUTES RUN "build tsan tsan_tests servers")
 step(tsan 40 NEEDS build-tsan RUN [=[
   GTEST_FILTER='-*SurvivesGarbage*:*RandomDamage*:*TornTail*:*FileChecks*:*AppendOnlyCrash.A*' gtest tsan tsan
   export HOLDFAST_SLOW=6
-  HOLDFAST_LONG=1 pytest tsan tests/integration/test_tutorial.py::test_append_only_can_be_switched_on_and_kept \
+  HOLDFAST_LONG=1 pytest tsan --no-skips tests/integration/test_tutorial.py::test_append_only_can_be_switched_on_and_kept \
     tests/integration/test_prometheus.py::test_{a_scrape_works_while_the_node_is_busy,prometheus_scrapes_all_six} \
     tests/integration/test_tls.py::test_plain_and_encrypted_clients_side_by_side
   HOLDFAST_IO_THREADS=3 pytest tsan -n 3 tests/integration/test_{connections,last_writes}.py -k 'not sentinel']=])

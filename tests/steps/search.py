@@ -57,7 +57,9 @@ def next_job(jobs: list[Job], history: list[tuple[str, float]], seconds_left: fl
 
 def run_step(name: str, commands: str, limit: float) -> str:
     """Runs the commands and returns their result. None of their processes is left behind."""
-    with subprocess.Popen([ROOT / "tests/steps/step", f"search/{name}", str(round(limit)), commands], stdout=subprocess.DEVNULL) as step:
+    command = [ROOT / "tests/steps/step", f"search/{name}", str(round(limit)), commands]
+    # In a session without a terminal, sudo fails instead of waiting for a password.
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, start_new_session=True) as step:
         try:
             return {0: "passed", 77: "skipped", 124: "hung"}.get(step.wait(), "failed")
         finally:

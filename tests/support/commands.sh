@@ -70,7 +70,8 @@ pytest_by_file() { pytest "$1" -n "${WORKERS:-8}" --dist loadfile "${@:2}"; }
 kubernetes() {
   HOLDFAST_CI='' tests/kubernetes/bed --check || exit 77
   use_long_cases
-  HOLDFAST_BIN=$PWD/build/$1/bin HOLDFAST_TIME_LIMITS=1 tests/kubernetes/bed "$PYTHON" -m pytest -n 2 "${@:2}"
+  HOLDFAST_BIN=$PWD/build/$1/bin HOLDFAST_TIME_LIMITS=1 tests/kubernetes/bed "$PYTHON" -m pytest -n 2 \
+    --junitxml "$LOGS/$STEP.xml" "${@:2}"
 }
 
 # image <build>: builds the container image from a local copy of Debian, and tests it.
