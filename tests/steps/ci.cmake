@@ -3,7 +3,7 @@
 step(build-dev 30 RUN "build dev programs simulators")
 step(build-previous 30 RUN "use_previous_release")
 
-step(processes 40 NEEDS build-dev build-previous RUN [=[
+step(processes 40 WAITS NEEDS build-dev build-previous RUN [=[
   use_previous_release
   pytest_by_file dev --tier ci -m 'not ci and not timing' "${SUITE[@]}"]=])
 step(timing 20 NEEDS build-dev build-previous RUN [=[
