@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <set>
-#include <tuple>
+#include <utility>
 
 #include "common/base/text.h"
 #include "common/quorum/majority.h"
@@ -52,9 +52,11 @@ bool is_avoided(const MonitoredPrimary& p, const Node& node) {
 // Returns the replica to hand over to, or null.
 const Node* successor_of(const MonitoredPrimary& p, const GroupRecord& record, const FailoverOrder& order) {
   const Node* best = nullptr;
-  const auto key = [&](const Node& node) {
-    return std::tuple(node.is_follower, is_outside_site(node.info.settings, p.node->info.settings), node.has_bad_disk(),
-                      node.info.priority, ~node.info.offset, node.address);
+  // The handover gives the successor all writes, so its offset only shortens the pause.
+  const auto rank = [&](const Node& node) {
+    Candidate candidate = voter_as_candidate(p, node, {});
+    candidate.offset = node.info.offset;
+    return candidate;
   };
   for (const auto& [address, replica] : p.replicas) {
     const Node& node = *replica;
@@ -64,7 +66,7 @@ const Node* successor_of(const MonitoredPrimary& p, const GroupRecord& record, c
       continue;
     const bool may_take_over = node.info.link_up || order.for_sickness;  // a partition may be the sickness
     if (!p.follows_primary(node) || !may_take_over || node.info.strict->state != StrictInfo::State::following) continue;
-    if (best == nullptr || key(node) < key(*best)) best = &node;
+    if (best == nullptr || outranks(rank(node), rank(*best))) best = &node;
   }
   return best;
 }
@@ -165,25 +167,21 @@ bool is_recorded(Step& step, MonitoredPrimary& p) {
   return has_majority();
 }
 
-// Returns the fenced voter with the newest data. Between equals the successor that was chosen goes first, then a node
-// whose disk works, then a member, then the present primary, whose clients need not be disconnected.
+// Returns the fenced voter that ranks first, which is one with the newest data.
 Node* newest_of(const MonitoredPrimary& p, const Succession& succession) {
   const bool can_avoid = healthy_voters_suffice(p, succession);
-  const bool must_go = succession.successor.has_value();
-  const auto key = [&](const Node& node) {
-    const bool is_primary = &node == p.node.get();
-    return std::tuple(node.address != succession.successor, node.has_bad_disk(), node.is_follower,
-                      is_outside_site(node.info.settings, p.node->info.settings), must_go == is_primary,
-                      node.info.priority, node.address);
-  };
   Node* best = nullptr;
-  DataPosition highest;
+  Candidate best_rank;
   for (const auto& [address, copy] : succession.copies) {
     Node* node = p.node_at(address);
     if (node == nullptr || !succession.record->has_voter(copy.copy) || (can_avoid && is_avoided(p, *node))) continue;
-    if (best != nullptr && (copy.position < highest || (copy.position == highest && key(*best) < key(*node)))) continue;
+    Candidate rank = voter_as_candidate(p, *node, copy.position);
+    rank.designated = address == succession.successor;
+    if (node == p.node.get())
+      rank.role = succession.successor ? Candidate::Role::leaving_primary : Candidate::Role::staying_primary;
+    if (best != nullptr && !outranks(rank, best_rank)) continue;
     best = node;
-    highest = copy.position;
+    best_rank = std::move(rank);
   }
   return best;
 }

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <set>
 #include <string_view>
-#include <tuple>
 
 #include "common/quorum/majority.h"
 #include "sentinel/core/monitored/strict_keepers.h"
@@ -28,14 +27,8 @@ bool counts(const MonitoredPrimary& p, const Node& node, const GroupRecord& reco
   return info && record.has_voter(info->copy) && info->generation.value_or(0) <= record.generation && !is_twin(p, node);
 }
 
-bool leaves_site(const MonitoredPrimary& p, const Node& node) {
-  return is_outside_site(node.info.settings, p.node->info.settings);
-}
-
-auto preference(const MonitoredPrimary& p, const Node& node) {
-  const DataPosition at = node.info.strict->position;
-  return std::tuple(~at.epoch, ~at.offset, node.has_bad_disk(), node.is_follower, leaves_site(p, node),
-                    node.info.priority, node.address);
+Candidate as_last_reported(const MonitoredPrimary& p, const Node& node) {
+  return voter_as_candidate(p, node, node.info.strict->position);
 }
 
 std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const Node* chosen,
@@ -44,10 +37,7 @@ std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const N
   if (const std::string_view why = why_unreachable(node); !why.empty()) return why;
   if (!counts(p, node, record)) return node.is_follower ? "follower" : "no-voter";
   if (chosen == nullptr || !chosen->info.strict) return "suitable";
-  if (node.info.strict->position < chosen->info.strict->position) return "lower-offset";
-  if (node.has_bad_disk() && !chosen->has_bad_disk()) return "disk-fails";
-  if (leaves_site(p, node) && !leaves_site(p, *chosen)) return "other-site-name";
-  return node.info.priority == chosen->info.priority ? "higher-runid" : "lower-priority";
+  return why_outranked(as_last_reported(p, node), as_last_reported(p, *chosen));
 }
 
 bool has_writes_of(const NodeInfo& own, const NodeInfo& other) {
@@ -135,6 +125,15 @@ size_t reachable_voters(const MonitoredPrimary& p, const GroupRecord& record) {
   return there.size();
 }
 
+Candidate voter_as_candidate(const MonitoredPrimary& p, const Node& node, DataPosition position) {
+  return {.data_age = {~position.epoch, ~static_cast<uint64_t>(position.offset)},
+          .follower = node.is_follower,
+          .outside_site = is_outside_site(node.info.settings, p.node->info.settings),
+          .bad_disk = node.has_bad_disk(),
+          .priority = node.info.priority,
+          .address = node.address};
+}
+
 const Node* next_in_strict_mode(const MonitoredPrimary& p) {
   const GroupRecord& record = *p.strict->record;
   if (live_keepers(p, record) < majority_of(record.keepers.size())) return nullptr;
@@ -143,7 +142,7 @@ const Node* next_in_strict_mode(const MonitoredPrimary& p) {
   for (const auto& [address, replica] : p.replicas) {
     if (!why_unreachable(*replica).empty() || !counts(p, *replica, record)) continue;
     left.insert(replica->info.strict->copy);
-    if (best == nullptr || preference(p, *replica) < preference(p, *best)) best = replica.get();
+    if (best == nullptr || outranks(as_last_reported(p, *replica), as_last_reported(p, *best))) best = replica.get();
   }
   return left.size() >= fences_needed(record.voters.size()) ? best : nullptr;
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "sentinel/core/monitored/monitored_primary.h"
+#include "sentinel/core/rules/ranking.h"
 #include "sentinel/model/failover_record.h"
 
 namespace holdfast::sentinel {
@@ -38,6 +39,9 @@ std::optional<StrictScope> scope_for(const MonitoredPrimary& p, const Node& node
 
 // Returns how many voters of the record can be fenced now.
 size_t reachable_voters(const MonitoredPrimary& p, const GroupRecord& record);
+
+// Returns the ranking keys of a voter whose data ends at `position`.
+Candidate voter_as_candidate(const MonitoredPrimary& p, const Node& node, DataPosition position);
 
 // Returns the replica that would be promoted if the primary died now; null if too few voters or keepers are left.
 const Node* next_in_strict_mode(const MonitoredPrimary& p);

@@ -1,6 +1,6 @@
 #include "sentinel/core/rules/replica_selection.h"
 
-#include <tuple>
+#include "sentinel/core/rules/ranking.h"
 
 namespace holdfast::sentinel {
 
@@ -8,6 +8,28 @@ namespace {
 
 bool has_old_link(const ReplicaCandidate& replica, const SelectionLimits& limits) {
   return replica.link_down_for && *replica.link_down_for > limits.max_link_down;
+}
+
+Candidate rank_of(const ReplicaCandidate& replica, const SelectionLimits& limits) {
+  return {.promoted_by_hand = replica.promoted_by_hand,
+          .data_age = {static_cast<uint64_t>(replica.place), replica.lacks_data ? 1U : 0U, ~uint64_t{replica.marks},
+                       has_old_link(replica, limits) ? 1U : 0U},
+          .refused = replica.refused,
+          .outside_site = replica.outside_site,
+          .bad_disk = replica.disk_fails,
+          .priority = replica.priority,
+          .offset = replica.offset,
+          .run_id = replica.run_id,
+          .address = replica.address};
+}
+
+// Returns in which way the data of `replica` is older than that of `best`.
+std::string_view why_older(const ReplicaCandidate& replica, const ReplicaCandidate& best) {
+  if (replica.place == best.place) {
+    return replica.lacks_data == best.lacks_data && replica.marks == best.marks ? "link-down-too-long" : "lacks-data";
+  }
+  if (replica.place == Place::lost) return "unknown-lineage";
+  return replica.place == Place::empty ? "no-data" : "older-lineage";
 }
 
 }  // namespace
@@ -28,19 +50,6 @@ Unsuitable why_unsuitable(const ReplicaCandidate& replica, const SelectionLimits
   if (replica.lacks_data && !limits.takes_lacking) return Unsuitable::lacks_data;
   return Unsuitable::none;
 }
-
-namespace {
-
-bool better(const ReplicaCandidate& a, const ReplicaCandidate& b, const SelectionLimits& limits) {
-  const auto key = [&](const ReplicaCandidate& r) {
-    return std::tuple(!r.promoted_by_hand, r.place, r.lacks_data, ~r.marks, has_old_link(r, limits), r.refused,
-                      r.outside_site, r.disk_fails, r.priority, ~r.offset, !r.run_id.has_value(),
-                      r.run_id.value_or(RunId()), r.address);
-  };
-  return key(a) < key(b);
-}
-
-}  // namespace
 
 std::string_view verdict_of(const ReplicaCandidate& replica, const ReplicaCandidate* best,
                             const SelectionLimits& limits, Instant now) {
@@ -73,20 +82,12 @@ std::string_view verdict_of(const ReplicaCandidate& replica, const ReplicaCandid
       break;
   }
   if (best == nullptr) return "suitable";
-  if (best->promoted_by_hand && !replica.promoted_by_hand) return "promoted-by-hand";
-  if (replica.place > best->place) {
-    if (replica.place == Place::lost) return "unknown-lineage";
-    return replica.place == Place::empty ? "no-data" : "older-lineage";
-  }
-  if (replica.lacks_data && (!best->lacks_data || replica.marks < best->marks)) return "lacks-data";
-  if (has_old_link(replica, limits) && !has_old_link(*best, limits)) return "link-down-too-long";
-  if (replica.refused && !best->refused) return "refused";
-  if (replica.outside_site && !best->outside_site) return "other-site-name";
-  if (replica.disk_fails && !best->disk_fails) return "disk-fails";
-  if (replica.priority < best->priority) return "lacks-data";  // the histories showed it, although no mark did
-  if (replica.priority != best->priority) return "lower-priority";
-  if (replica.offset != best->offset) return "lower-offset";
-  return "higher-runid";
+  const Candidate own = rank_of(replica, limits), chosen = rank_of(*best, limits);
+  if (own.promoted_by_hand >= chosen.promoted_by_hand && own.data_age > chosen.data_age)
+    return why_older(replica, *best);
+  // A preferred replica is passed over if the histories show that it is behind, although no mark does.
+  if (outranks(own, chosen) && own.priority < chosen.priority) return "lacks-data";
+  return why_outranked(own, chosen);
 }
 
 std::optional<size_t> select_replica(std::span<const ReplicaCandidate> replicas, const SelectionLimits& limits,
@@ -94,7 +95,7 @@ std::optional<size_t> select_replica(std::span<const ReplicaCandidate> replicas,
   std::optional<size_t> best;
   for (size_t i = 0; i < replicas.size(); ++i) {
     if (why_unsuitable(replicas[i], limits, now) != Unsuitable::none) continue;
-    if (!best || better(replicas[i], replicas[*best], limits)) best = i;
+    if (!best || outranks(rank_of(replicas[i], limits), rank_of(replicas[*best], limits))) best = i;
   }
   return best;
 }

@@ -70,10 +70,9 @@ Unsuitable why_unsuitable(const ReplicaCandidate& replica, const SelectionLimits
 std::string_view verdict_of(const ReplicaCandidate& replica, const ReplicaCandidate* best,
                             const SelectionLimits& limits, Instant now);
 
-// Returns the index of the best suitable replica, or nothing if none is suitable. Prefers, in this order: data from the
-// primary's current history, then from an older one, then no data (not synced yet); no lack of data that another node has,
-// or else the newest data; a link to the primary that lasted to its end; no refusal; a working disk; the lowest priority
-// number; the highest replication offset; the lowest run id, known ones first.
+// Returns the index of the suitable replica that ranks first (ranking.h), or nothing if none is suitable. Their data is
+// compared by its place in the group's history, then by the marks that it has reached, and then by whether the link to
+// the primary lasted to the end.
 std::optional<size_t> select_replica(std::span<const ReplicaCandidate> replicas, const SelectionLimits& limits,
                                      Instant now);
 

@@ -2,8 +2,9 @@
 
 #include <algorithm>
 #include <chrono>
-#include <tuple>
 #include <utility>
+
+#include "sentinel/core/rules/ranking.h"
 
 namespace holdfast::sentinel {
 
@@ -207,10 +208,13 @@ SickWatch::Verdict SickWatch::choose(const Episode& episode, const Group& group,
     return {.obstacle = "the healthier replicas persist less, or do not report their waits"};
   const auto rank = [&](const Replica& replica) {
     const NodeInfo& info = *replica.info;
-    return std::tuple(info.waits.are_slow(), !does_same_work(info, primary), info.priority, ~info.offset,
-                      replica.address);
+    return Candidate{.bad_disk = info.waits.are_slow(),
+                     .untested_disk = !does_same_work(info, primary),
+                     .priority = info.priority,
+                     .offset = info.offset,
+                     .address = replica.address};
   };
-  return {.successor = std::ranges::min(left, {}, rank).address};
+  return {.successor = std::ranges::min(left, outranks, rank).address};
 }
 
 }  // namespace holdfast::sentinel

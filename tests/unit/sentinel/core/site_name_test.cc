@@ -3,6 +3,7 @@
 
 #include "sentinel/core/rules/info_parser.h"
 #include "sentinel/core/rules/replica_selection.h"
+#include "tests/unit/sentinel/core/strict_harness.h"
 
 namespace holdfast::sentinel {
 namespace {
@@ -33,6 +34,30 @@ TEST(SiteName, AReplicaWithoutItIsTheLastResort) {
   EXPECT_EQ(verdict_of(replicas[0], &replicas[1], limits, now), "other-site-name");
   replicas[1].down = true;
   EXPECT_EQ(select_replica(replicas, limits, now), 0u);
+}
+
+// Both replicas have the same data. The first has a slow disk, and the second is missing the site's name.
+struct SiteWithSlowReplica : test::StrictHarness {
+  SiteWithSlowReplica() {
+    nodes[test::kPrimary].identity = nodes[test::kReplica1].identity = "site_name:paris\r\n";
+    nodes[test::kReplica2].identity = "site_name:\r\n";
+    tell();
+    begin();
+    nodes[test::kReplica1].identity += "write_wait_disk_ms:1200\r\nwrite_slow_for_ms:1200\r\n";
+    tell();
+    run_for(Millis(1100));
+  }
+};
+
+TEST(SiteName, ItCountsForMoreThanTheDiskInStrictModeToo) {
+  SiteWithSlowReplica group;
+  const auto verdicts = group.core.candidates("mymaster", group.now);
+  ASSERT_TRUE(verdicts && verdicts->size() == 2);
+  EXPECT_EQ(verdicts->front().verdict, "chosen");
+  EXPECT_EQ(verdicts->back().verdict, "other-site-name");
+  group.kill_primary();
+  ASSERT_TRUE(group.run_until([&] { return group.current() != test::kPrimary; }, Seconds(5)));
+  EXPECT_EQ(group.current(), test::kReplica1);
 }
 
 }  // namespace
