@@ -156,7 +156,7 @@ std::string flags_of(const MonitoredPrimary& p, const Node& node, Instant now) {
   flags.add(node.role_change->reconf == Reconf::sent, "reconf_sent");
   flags.add(node.role_change->reconf == Reconf::inprog, "reconf_inprog");
   flags.add(node.role_change->reconf == Reconf::done, "reconf_done");
-  flags.add(primary && p.failover->before_promotion() && p.failover->forced, "force_failover");
+  flags.add(primary && p.failover->before_promotion() && p.failover->is_forced(), "force_failover");
   flags.add(node.script_kill_sent, "script_kill_sent");
   flags.add(node.rebooted_since.has_value(), "master_reboot");
   return flags.take();

@@ -10,7 +10,7 @@ namespace holdfast::sentinel {
 void replace_leaving_primary(Step& step, MonitoredPrimary& p, Failovers& failovers, Connections& connections) {
   const bool paused = p.failovers_are_paused();
   const Result<> ordered = paused ? fail("Failovers are paused, because the quorum exceeds the number of sentinels")
-                                  : failovers.order(step, p, {.coordinated = true});
+                                  : failovers.order(step, p, ElectionCause::ordered, {.coordinated = true});
   step.notify(Event::leaving, p, ordered ? "" : fmt::format(" #{}", ordered.error().text));
   if (ordered || p.failover->before_promotion() || !p.node->command.up()) return;
   const bool reaches_replica =

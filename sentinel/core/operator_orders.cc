@@ -211,7 +211,7 @@ size_t OperatorOrders::reset(Step& step, std::string_view pattern) {
 Result<> OperatorOrders::failover(Step& step, std::string_view name, const FailoverOrder& order) {
   MonitoredPrimary* p = step.primaries.find(name);
   if (p == nullptr) return fail("{}", kNoSuchMaster);
-  return failovers_.order(step, *p, order);
+  return failovers_.order(step, *p, order.accepts_loss ? ElectionCause::accepted_loss : ElectionCause::ordered, order);
 }
 
 void OperatorOrders::set_globals(Step& step, Globals globals) {

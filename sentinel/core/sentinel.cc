@@ -279,7 +279,7 @@ std::vector<Sentinel::Leadership> Sentinel::leaderships() const {
   std::vector<Leadership> all;
   for (const auto& [name, p] : machine_->shared().primaries) {
     if (p->failover->leading())
-      all.push_back({name, p->failover->epoch, p->failover->forced || p->failover->settling, p->lineage.known()});
+      all.push_back({name, p->failover->epoch, !p->failover->needs_outage(), p->lineage.known()});
   }
   return all;
 }

@@ -103,14 +103,14 @@ void watch_sickness(Step& step, MonitoredPrimary& p, Failovers& failovers) {
   const Instant wanted_since = std::exchange(p.handover_wanted_since, std::nullopt).value_or(step.now);
   if (!watch.is_slow()) return;
   const SickWatch::Verdict verdict = watch.judge(facts_for_sick_watch(step, p));
-  if (!primary.sick || p.failover->before_promotion() || p.candidacy->forced_until) return;
+  if (!primary.sick || p.failover->before_promotion() || p.candidacy->pending_order) return;
   const std::string_view obstacle = handover_obstacle(p);
   primary.sick->no_handover = obstacle.empty() ? verdict.obstacle : obstacle;
   if (!obstacle.empty() || !verdict.successor) return;
   p.handover_wanted_since = wanted_since;
   if (!is_turn_to_hand_over(step, p, *primary.sick, wanted_since)) return;
   const Result<> ordered =
-      failovers.order(step, p, {.target = verdict.successor, .coordinated = true, .for_sickness = true});
+      failovers.order(step, p, ElectionCause::sick, {.target = verdict.successor, .coordinated = true});
   if (!ordered) primary.sick->no_handover = ordered.error().text;
 }
 

@@ -100,7 +100,6 @@ struct FailoverOrder {
   std::optional<Endpoint> target;  // nothing: the best replica
   bool coordinated = false;        // the primary hands over without losing a write, or nothing changes
   bool accepts_loss = false;       // strict mode: promote the target, though newer data may be somewhere
-  bool for_sickness = false;       // not an operator's: the sentinel itself replaces a sick primary
 };
 
 // What must survive a restart: passed to the driver in Actions::persist_first, written and read by sentinel/state.

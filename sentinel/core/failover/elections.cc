@@ -58,7 +58,7 @@ void consider_adoption(Step& step, MonitoredPrimary& p) {
   if (p.would_lose_data_to(*heir, step.timings) || p.decision.kind == Decision::Kind::reaffirm) return;
   // The other sentinels may still be unknown, and have the configuration that the nodes obey.
   if (p.peers.empty() && Epoch{epoch_of(heir->info)} > *p.config_epoch && !step.due(p.group.listens_until())) return;
-  stand_for_election(step, p, {.forced = true, .adopting = true});
+  stand_for_election(step, p, ElectionCause::adoption);
 }
 
 // An election that was lost or abandoned leaves votes behind, after which the peers cannot rule out a later epoch. A
@@ -74,7 +74,7 @@ bool needs_settlement(const MonitoredPrimary& p) {
 // Stands for election although the primary answers. Returns whether such an election is needed.
 bool consider_settlement(Step& step, MonitoredPrimary& p) {
   Candidacy& candidacy = FailoverWriter::candidacy(p);
-  if (p.failover->before_promotion() || !needs_settlement(p) || candidacy.forced_until) {
+  if (p.failover->before_promotion() || !needs_settlement(p) || candidacy.pending_order) {
     candidacy.unsettled_at.reset();
     return false;
   }
@@ -93,18 +93,17 @@ bool consider_settlement(Step& step, MonitoredPrimary& p) {
   ease_hold(step, p);
   const Instant turn = std::max(earliest, candidacy.next_attempt_at) +
                        rank_among(step, p, *p.config_epoch, false) * step.timings.candidate_step;
-  if (step.due(turn)) stand_for_election(step, p, {.settling = true});
+  if (step.due(turn)) stand_for_election(step, p, ElectionCause::dispute);
   return true;
 }
 
 void consider_failover(Step& step, MonitoredPrimary& p) {
   Candidacy& candidacy = FailoverWriter::candidacy(p);
-  if (candidacy.forced_until && step.due(*candidacy.forced_until)) candidacy.forced_until.reset();
   if (p.failover->before_promotion()) {
     candidacy.candidate_at.reset();
     return;
   }
-  if (!p.o_down && !candidacy.forced_until) {
+  if (!p.o_down && !candidacy.pending_order) {
     candidacy.candidate_at.reset();
     candidacy.defeats = 0;
     if (!p.node->s_down) end_data_wait(step, p);
@@ -115,9 +114,7 @@ void consider_failover(Step& step, MonitoredPrimary& p) {
     candidacy.candidate_at.reset();
     return;
   }
-  if (candidacy.forced_until) {
-    return stand_for_election(step, p, {.forced = true, .order_given = candidacy.forced_order});
-  }
+  if (const auto& pending = candidacy.pending_order) return stand_for_election(step, p, pending->cause, pending->order);
   if (waits_for_data(step, p)) {
     candidacy.candidate_at.reset();
     return;
@@ -132,15 +129,15 @@ void consider_failover(Step& step, MonitoredPrimary& p) {
   }
   // Who can promote nobody leaves it to all others first: as the winner it would only cost them time.
   const Nanos courtesy = can_promote ? Nanos(0) : static_cast<int64_t>(p.voters()) * step.timings.candidate_step;
-  if (step.due(*candidacy.candidate_at + courtesy)) stand_for_election(step, p, {});
+  if (step.due(*candidacy.candidate_at + courtesy)) stand_for_election(step, p, ElectionCause::down);
 }
 
 // If another candidate has won, leaves it time to act. After a split vote, tries again soon in a new epoch, one
 // candidate after the other.
 void lose_election(Step& step, MonitoredPrimary& p, const Tally& tally) {
-  const bool ordered = p.failover->forced && !p.failover->adopting;
-  const Instant limit = p.failover->started + p.election_timeout(step.timings);
-  const FailoverOrder order = p.failover->order_given;
+  const PendingOrder retry{.cause = p.failover->cause,
+                           .order = p.failover->order_given,
+                           .until = p.failover->started + p.election_timeout(step.timings)};
   if (tally.best_other >= tally.needed) {
     return abort_failover(step, p, Event::failover_abort_not_elected, p.election_timeout(step.timings));
   }
@@ -151,11 +148,8 @@ void lose_election(Step& step, MonitoredPrimary& p, const Tally& tally) {
   const int patience = std::clamp(++FailoverWriter::candidacy(p).defeats - kQuickTries, 0, 10);
   pause = std::min<Nanos>(pause * (1 << patience), p.election_timeout(step.timings));
   abort_failover(step, p, Event::failover_abort_not_elected, pause);
-  // A split vote does not cancel an operator's order.
-  if (ordered && step.now + pause < limit) {
-    FailoverWriter::candidacy(p).forced_until = limit;
-    FailoverWriter::candidacy(p).forced_order = order;
-  }
+  if (rules_for(retry.cause).is_retried && step.now + pause < retry.until)
+    FailoverWriter::candidacy(p).pending_order = retry;
 }
 
 void tell_vote(Step& step, const MonitoredPrimary& p, const RunId& leader, Epoch epoch) {
@@ -204,25 +198,25 @@ void ease_hold(const Step& step, MonitoredPrimary& p) {
 }
 
 void consider_election(Step& step, MonitoredPrimary& p) {
+  std::optional<PendingOrder>& pending = FailoverWriter::candidacy(p).pending_order;
+  if (pending && step.due(pending->until)) pending.reset();
   if (consider_strict_election(step, p)) return;
   consider_adoption(step, p);
   if (!consider_settlement(step, p)) consider_failover(step, p);
 }
 
-void stand_for_election(Step& step, MonitoredPrimary& p, Failover reason) {
+void stand_for_election(Step& step, MonitoredPrimary& p, ElectionCause cause, FailoverOrder order) {
   if (p.failover->state == FailoverState::reconf_slaves) ReplicaMoves::end(p);
-  const bool forced = reason.forced || reason.settling;
-  step.hear_epoch(forced ? step.current_epoch().next() : election_epoch(step, p), p);
-  const Epoch epoch = step.current_epoch();
   Failover& failover = FailoverWriter::failover(p);
-  failover = std::move(reason);
-  if (is_protected(p) && !failover.succession) failover.succession.emplace();
-  const bool asks_nodes = forced || failover.succession;
-  failover.epoch = epoch;
-  failover.started = step.now;
-  failover.fresh_after = forced ? step.now : p.node->s_down_since;
+  failover = Failover{.cause = cause, .order_given = std::move(order), .started = step.now};
+  const bool for_outage = failover.needs_outage();
+  step.hear_epoch(for_outage ? election_epoch(step, p) : step.current_epoch().next(), p);
+  const Epoch epoch = failover.epoch = step.current_epoch();
+  if (is_protected(p) || cause == ElectionCause::strict_start) failover.succession.emplace();
+  const bool asks_nodes = !for_outage || failover.succession;
+  failover.fresh_after = for_outage ? p.node->s_down_since : step.now;
   Candidacy& candidacy = FailoverWriter::candidacy(p);
-  candidacy.forced_until.reset();
+  candidacy.pending_order.reset();
   candidacy.abdicated_at.reset();
   candidacy.unsettled_at.reset();
   candidacy.candidate_at.reset();
@@ -243,13 +237,12 @@ void stand_for_election(Step& step, MonitoredPrimary& p, Failover reason) {
 
 bool wins_election(Step& step, MonitoredPrimary& p) {
   const Failover& failover = *p.failover;
-  // It is back before anybody acted. In strict mode votes are promises, which only a new epoch redeems.
-  if (!failover.forced && !failover.settling && !failover.succession && !p.node->s_down) {
+  // The primary has recovered in time. In strict mode the votes are promises, so the election must still finish.
+  if (failover.needs_outage() && !failover.succession && !p.node->s_down) {
     abort_failover(step, p, Event::failover_abort_not_elected, Nanos(0));
     return false;
   }
-  const bool is_ordered = failover.forced && !failover.order_given.for_sickness;
-  const uint32_t quorum = is_ordered || failover.finishing ? 0 : p.settings.quorum;
+  const uint32_t quorum = rules_for(failover.cause).needs_quorum ? p.settings.quorum : 0;
   Tally tally = count_votes(step.setup.run_id, failover.epoch, p.ballots(), quorum);
   if (failover.succession) judge_records(step, p, tally);
   if (tally.won) {

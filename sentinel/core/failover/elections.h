@@ -15,8 +15,8 @@ int64_t rank_among(const Step& step, const MonitoredPrimary& p, Epoch epoch, boo
 // Stops waiting for the sentinel that has our vote if it cannot act any more.
 void ease_hold(const Step& step, MonitoredPrimary& p);
 
-// Stands for election at once. `reason` has the operator's order, if any.
-void stand_for_election(Step& step, MonitoredPrimary& p, Failover reason);
+// Stands for election immediately.
+void stand_for_election(Step& step, MonitoredPrimary& p, ElectionCause cause, FailoverOrder order = {});
 
 // Counts the votes. Returns true if the election is won; aborts the failover if it is lost.
 bool wins_election(Step& step, MonitoredPrimary& p);

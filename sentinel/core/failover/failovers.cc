@@ -81,7 +81,8 @@ void Failovers::lead(Step& step, MonitoredPrimary& p) {
   }
   if (!wins_election(step, p)) return;
   step.notify(Event::elected_leader, p);
-  if (const FailoverOrder& order = p.failover->order_given; order.for_sickness && order.target && p.node->sick) {
+  if (const FailoverOrder& order = p.failover->order_given;
+      p.failover->cause == ElectionCause::sick && order.target && p.node->sick) {
     const Node* target = p.node_at(*order.target);
     if (target != nullptr) step.notify(Event::sick_handover, p, *target, " #the primary's " + describe(*p.node->sick));
   }
@@ -98,8 +99,8 @@ void Failovers::place_nodes(Step& step, MonitoredPrimary& p) {
 }
 
 // This needs an election too. Otherwise two configurations could have the same epoch.
-Result<> Failovers::order(Step& step, MonitoredPrimary& p, FailoverOrder order) {
-  if (p.failover->before_promotion() || p.candidacy->forced_until) return fail("INPROG Failover already in progress");
+Result<> Failovers::order(Step& step, MonitoredPrimary& p, ElectionCause cause, FailoverOrder order) {
+  if (p.failover->before_promotion() || p.candidacy->pending_order) return fail("INPROG Failover already in progress");
   if (auto takes_part = check_participation(p); !takes_part) return takes_part;
   // Without a majority, a joined group has no nodes yet that could be named.
   if (auto votes = votes_can_be_had(step, p); !votes && !p.has_primary()) return votes;
@@ -114,8 +115,8 @@ Result<> Failovers::order(Step& step, MonitoredPrimary& p, FailoverOrder order) 
   }
   if (is_protected(p)) {
     if (auto votes = votes_can_be_had(step, p); !votes) return votes;
-    if (auto possible = Fencing::is_possible(p, order); !possible) return possible;
-    stand_for_election(step, p, {.forced = true, .order_given = std::move(order)});
+    if (auto possible = Fencing::is_possible(p, cause, order); !possible) return possible;
+    stand_for_election(step, p, cause, std::move(order));
     step.touch(p);
     return {};
   }
@@ -127,7 +128,7 @@ Result<> Failovers::order(Step& step, MonitoredPrimary& p, FailoverOrder order) 
     return fail("ERR No coordinated failover: the master is down, or it or the replica does not support FAILOVER");
   }
   if (auto votes = votes_can_be_had(step, p); !votes) return votes;
-  stand_for_election(step, p, {.forced = true, .order_given = std::move(order)});
+  stand_for_election(step, p, cause, std::move(order));
   step.touch(p);
   return {};
 }

@@ -41,8 +41,8 @@ class Failovers {
   // Tells a node that is not monitored yet to follow the primary.
   void send_to_primary(Step& step, const MonitoredPrimary& p, Node& node) { orders_.follow_primary(step, p, node); }
 
-  // Starts a failover on an operator's order. Errors are in the reference's words.
-  Result<> order(Step& step, MonitoredPrimary& p, FailoverOrder order);
+  // Starts a failover that an operator or the primary's condition calls for. Errors are worded as in Redis.
+  Result<> order(Step& step, MonitoredPrimary& p, ElectionCause cause, FailoverOrder order);
 
   // Aborts all elections and failovers, because they may rely on a vote that is not on disk.
   static void save_failed(Step& step);

@@ -46,11 +46,12 @@ bool is_avoided(const MonitoredPrimary& p, const Node& node) {
   const Succession& succession = *p.failover->succession;
   if (succession.basis != Succession::Basis::record || node.address == succession.successor) return false;
   if (&node != p.node.get()) return node.info.waits.disk_is_sick();
-  return p.failover->order_given.for_sickness || (p.failover->forced && node.info.waits.disk_is_sick());
+  return p.failover->cause == ElectionCause::sick || (p.failover->is_forced() && node.info.waits.disk_is_sick());
 }
 
 // Returns the replica to hand over to, or null.
-const Node* successor_of(const MonitoredPrimary& p, const GroupRecord& record, const FailoverOrder& order) {
+const Node* successor_of(const MonitoredPrimary& p, const GroupRecord& record, ElectionCause cause,
+                         const FailoverOrder& order) {
   const Node* best = nullptr;
   // The handover gives the successor all writes, so its offset only shortens the pause.
   const auto rank = [&](const Node& node) {
@@ -64,7 +65,8 @@ const Node* successor_of(const MonitoredPrimary& p, const GroupRecord& record, c
     if (!reports_voter_id(node) || node.s_down || node.busy || is_twin(p, node) ||
         !record.has_voter(node.info.strict->copy))
       continue;
-    const bool may_take_over = node.info.link_up || order.for_sickness;  // a partition may be the sickness
+    // The sickness may be a partition between the primary and this replica.
+    const bool may_take_over = node.info.link_up || cause == ElectionCause::sick;
     if (!p.follows_primary(node) || !may_take_over || node.info.strict->state != StrictInfo::State::following) continue;
     if (best == nullptr || outranks(rank(node), rank(*best))) best = &node;
   }
@@ -188,12 +190,12 @@ Node* newest_of(const MonitoredPrimary& p, const Succession& succession) {
 
 }  // namespace
 
-Result<> Fencing::is_possible(const MonitoredPrimary& p, const FailoverOrder& order) {
+Result<> Fencing::is_possible(const MonitoredPrimary& p, ElectionCause cause, const FailoverOrder& order) {
   const GroupRecord* known = newest_known_record(p);
   const bool has_keepers = known != nullptr && live_keepers(p, *known) >= majority_of(known->keepers.size());
   const size_t there = known != nullptr ? reachable_voters(p, *known) : 0,
                needed = known != nullptr ? fences_needed(known->voters.size()) : 1;
-  if (order.accepts_loss) {
+  if (cause == ElectionCause::accepted_loss) {
     if (!order.target) return fail("ERR ACCEPT-LOSS needs TO and the address of the node to promote");
     const Node* target = p.node_at(*order.target);
     if (target == nullptr || !reports_voter_id(*target) || target->s_down)
@@ -209,7 +211,7 @@ Result<> Fencing::is_possible(const MonitoredPrimary& p, const FailoverOrder& or
   const GroupRecord& record = *known;
   if (has_just_been_promoted(p)) return fail("NOGOODSLAVE No suitable replica to promote");
   if (serves(*p.node)) {
-    if (successor_of(p, record, order) != nullptr) return {};
+    if (successor_of(p, record, cause, order) != nullptr) return {};
     return fail("NOGOODSLAVE No suitable replica to promote");
   }
   if (there >= needed) return {};
@@ -223,11 +225,12 @@ void Fencing::begin(Step& step, MonitoredPrimary& p) {
   Succession& succession = *failover.succession;
   succession = *plan_succession(step, p, record_votes(step, p));
   // The operator has chosen this node's data, even if it is a copy.
-  if (failover.order_given.accepts_loss) FailoverWriter::strict(p).claims.used(*failover.order_given.target, step.now);
+  if (failover.cause == ElectionCause::accepted_loss)
+    FailoverWriter::strict(p).claims.used(*failover.order_given.target, step.now);
   if (!succession.record) return;
-  const bool replaces = failover.forced || p.node->refuses_writes;
+  const bool replaces = failover.is_forced() || p.node->refuses_writes;
   if (!replaces || !reports_voter_id(*p.node)) return;
-  const Node* next = successor_of(p, *succession.record, failover.order_given);
+  const Node* next = successor_of(p, *succession.record, failover.cause, failover.order_given);
   if (next == nullptr) return;
   succession.successor = next->address;
   succession.drains = true;
@@ -383,21 +386,19 @@ void Fencing::promote(Step& step, MonitoredPrimary& p, Node& node) {
   const Succession& succession = *failover.succession;
   failover.promoted = &node;
   if (succession.successor != node.address) step.notify(Event::selected_slave, p, node);
-  // The successor is behind after all: this failover ends with the primary that there is, and the order is tried once more.
-  if (failover.forced && !failover.order_given.accepts_loss && &node == p.node.get()) {
-    if (failover.repeated || failover.order_given.for_sickness) {
-      step.notify(Event::failover_abort_coordinated, p, " the replica has not caught up");
+  std::optional<PendingOrder>& pending = FailoverWriter::candidacy(p).pending_order;
+  const Nanos timeout = p.election_timeout(step.timings);
+  // If the successor is behind after all, this failover confirms the primary, and an order gets one more attempt.
+  if (failover.is_forced() && failover.cause != ElectionCause::accepted_loss && &node == p.node.get()) {
+    if (failover.cause == ElectionCause::ordered) {
+      pending = PendingOrder{.order = failover.order_given, .until = failover.started + timeout};
     } else {
-      Candidacy& candidacy = FailoverWriter::candidacy(p);
-      candidacy.forced_until = failover.started + p.election_timeout(step.timings);
-      candidacy.forced_order = failover.order_given;
+      step.notify(Event::failover_abort_coordinated, p, " the replica has not caught up");
     }
   }
   // A voter whose disk fails may be the only one with the newest data. It hands over as soon as another has caught up.
-  if (node.refuses_writes && !failover.forced && has_writable_voter(p, *succession.record)) {
-    Candidacy& candidacy = FailoverWriter::candidacy(p);
-    candidacy.forced_until = step.now + p.election_timeout(step.timings);
-    candidacy.forced_order = {};
+  if (node.refuses_writes && !failover.is_forced() && has_writable_voter(p, *succession.record)) {
+    pending = PendingOrder{.until = step.now + timeout};
   }
   step.notify(Event::failover_state_send_slaveof_noone, p, node);
   repeat_order(step, p, node);

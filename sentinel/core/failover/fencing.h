@@ -19,7 +19,7 @@ class Fencing {
   Fencing(Connections& connections, RoleOrders& orders) : connections_(connections), orders_(orders) {}
 
   // Returns whether an operator's order can be carried out now; the error is for the operator.
-  static Result<> is_possible(const MonitoredPrimary& p, const FailoverOrder& order);
+  static Result<> is_possible(const MonitoredPrimary& p, ElectionCause cause, const FailoverOrder& order);
 
   // The election is won.
   static void begin(Step& step, MonitoredPrimary& p);

@@ -264,7 +264,7 @@ std::optional<Succession> plan_succession(Step& step, const MonitoredPrimary& p,
   const uint64_t highest = highest_generation(p, votes);
   // Older versions cannot read a record with a generation, so none is started while they take part.
   const uint64_t next = all_know_generations(p) ? epoch : highest;
-  if (p.failover->order_given.accepts_loss) {
+  if (p.failover->cause == ElectionCause::accepted_loss) {
     return Succession{
         .basis = Basis::loss, .keepers = in_force != nullptr ? in_force->keepers : electors.all, .generation = next};
   }

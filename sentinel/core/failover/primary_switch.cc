@@ -120,7 +120,7 @@ void adopt_primary(Step& step, MonitoredPrimary& p, const Endpoint& address, Epo
   if (p.failover->state == FailoverState::reconf_slaves) {
     abort_failover(step, p, Event::failover_end, Nanos(0), " #another configuration has replaced it");
   }
-  FailoverWriter::candidacy(p).forced_until.reset();
+  FailoverWriter::candidacy(p).pending_order.reset();
   switch_primary(step, p, address, is_failover ? SwitchedBy::peer : SwitchedBy::nobody);
 }
 
@@ -143,7 +143,7 @@ void adopt_configuration(Step& step, const NewConfiguration& news) {
   if (news.primary == p.node->address && !superseded) return;
   step.notify(Event::config_update_from, p, *news.from);
   FailoverWriter::failover(p) = Failover{};
-  FailoverWriter::candidacy(p).forced_until.reset();
+  FailoverWriter::candidacy(p).pending_order.reset();
   FailoverWriter::candidacy(p).candidate_at.reset();
   switch_primary(step, p, news.primary, SwitchedBy::peer);
 }

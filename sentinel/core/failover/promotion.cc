@@ -23,7 +23,7 @@ constexpr Millis kOptionalCatchUp{2000};
 
 // Returns whether this failover is only for a primary that came back empty, and no replica has more data any longer.
 bool nothing_left_to_save(const MonitoredPrimary& p) {
-  return p.tenure.yielded && !p.failover->forced && !p.failover->settling && !p.node->s_down;
+  return p.tenure.yielded && p.failover->needs_outage() && !p.node->s_down;
 }
 
 // Returns what the elected leader is to do, now that it has the members' latest INFO.
@@ -35,7 +35,7 @@ Decision leaders_choice(const Step& step, const MonitoredPrimary& p) {
   if (const auto& target = failover.order_given.target)
     return promote(p.suitable_replica(*target, step.now, step.timings));
   const Decision& decision = p.decision;
-  if (failover.settling) {
+  if (failover.cause == ElectionCause::dispute) {
     if (decision.kind == Decision::Kind::wait) return {};
     if (decision.kind != Decision::Kind::promote) return promote(p.node.get());
     return decision.cause != Decision::Cause::failure || p.o_down ? decision : Decision{};
@@ -121,8 +121,9 @@ void Promotion::select(Step& step, MonitoredPrimary& p) {
     step.notify(Event::selected_slave, p, *heir);
     return complete_handover(step, p);
   }
-  if (failover.adopting) return abort_failover(step, p, Event::failover_abort_no_good_slave, Nanos(0));
-  if (failover.order_given.for_sickness && !p.node->sick) {
+  if (failover.cause == ElectionCause::adoption)
+    return abort_failover(step, p, Event::failover_abort_no_good_slave, Nanos(0));
+  if (failover.cause == ElectionCause::sick && !p.node->sick) {
     return abort_failover(step, p, Event::failover_abort_coordinated, Nanos(0), " the master has recovered or failed");
   }
   const Decision choice = leaders_choice(step, p);
@@ -141,7 +142,7 @@ void Promotion::select(Step& step, MonitoredPrimary& p) {
     failover.skip_catch_up_at = step.now + kOptionalCatchUp;
   }
   step.notify(Event::selected_slave, p, *best);
-  if (failover.forced && !failover.source && PlannedHandover::is_possible(p, *best)) {
+  if (failover.is_forced() && !failover.source && PlannedHandover::is_possible(p, *best)) {
     enter(step, p, FailoverState::send_failover);
     return step.notify(Event::failover_state_send_failover, p, *best);
   }
@@ -164,7 +165,7 @@ void Promotion::end_handover(Step& step, MonitoredPrimary& p) {
   const Handover& handover = p.failover->handover;
   const std::string text = fmt::format(" {}", handover.failure);
   const Node& target = *p.failover->promoted;
-  const bool keeps_sick_primary = p.failover->order_given.for_sickness && is_forbidden(handover);
+  const bool keeps_sick_primary = p.failover->cause == ElectionCause::sick && is_forbidden(handover);
   if (keeps_sick_primary) p.sick_watch.note_forbidden_handover();
   if (p.failover->order_given.coordinated && !(keeps_sick_primary && must_go_without_handover(p))) {
     return abort_failover(step, p, Event::failover_abort_coordinated, step.timings.candidate_step, text);
@@ -269,7 +270,7 @@ void Promotion::on_role(Step& step, MonitoredPrimary& p, const Node& node, Reque
   if (reply.type != Reply::Type::array || reply.elements.empty() || reply.elements[0].text != "master") return;
   // After FAILOVER ABORT, the primary may acknowledge writes that the target does not get. If it has handed over after all,
   // its INFO shows that, and the outcome is adopted.
-  if (failover.order_given.for_sickness && failover.handover.phase == Handover::Phase::ending) return;
+  if (failover.cause == ElectionCause::sick && failover.handover.phase == Handover::Phase::ending) return;
   complete_handover(step, p);
 }
 

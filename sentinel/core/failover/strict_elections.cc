@@ -22,15 +22,6 @@ constexpr Millis kOldRecord{2000};  // who knows a later record than ours, by wh
 constexpr Millis kBeginningTakes{5000};  // nothing is wrong before
 constexpr Millis kRepeatPause{20};
 
-enum class Reason : uint8_t {
-  none,
-  begins,       // strict mode does
-  down,         // the primary is
-  not_serving,  // who answers at its address is not the primary of this epoch, and will not be without an election
-  unfinished,   // an epoch has no primary
-  rebuilds,     // the primary serves, but the record has lost its keepers
-};
-
 bool is_recent(const MonitoredPrimary& p, const Node& node) {
   return node.command.up() && node.info_current && *node.info_at >= p.strict->changed_at;
 }
@@ -60,23 +51,24 @@ bool all_disks_fail(const MonitoredPrimary& p) {
          (!is_recent(p, node) || serves_latest_epoch(p));
 }
 
-Reason reason_to_stand(Step& step, const MonitoredPrimary& p) {
-  if (p.o_down) return all_disks_fail(p) ? Reason::none : Reason::down;
-  if (begins_strict_mode(p)) return Reason::begins;
+std::optional<ElectionCause> cause_to_stand(Step& step, const MonitoredPrimary& p) {
+  if (p.o_down) return all_disks_fail(p) ? std::nullopt : std::optional(ElectionCause::down);
+  if (begins_strict_mode(p)) return ElectionCause::strict_start;
   const Node& node = *p.node;
-  if (!p.is_strict() || node.s_down || !is_recent(p, node)) return Reason::none;
+  if (!p.is_strict() || node.s_down || !is_recent(p, node)) return std::nullopt;
   const std::optional<StrictInfo>& info = node.info.strict;
   if (!info || node.belongs_to_other_group || info->state == StrictInfo::State::starting ||
       !p.strict->record->has_voter(info->copy)) {
-    return Reason::not_serving;
+    return ElectionCause::not_serving;
   }
   // It has restarted with its data, and nobody has begun a later epoch.
-  if (info->state == StrictInfo::State::fenced && highest_promise(p) <= *p.config_epoch) return Reason::not_serving;
-  if (!serves_latest_epoch(p)) return Reason::unfinished;
+  if (info->state == StrictInfo::State::fenced && highest_promise(p) <= *p.config_epoch)
+    return ElectionCause::not_serving;
+  if (!serves_latest_epoch(p)) return ElectionCause::unfinished_epoch;
   // The published record has its keepers, but the primary waits in vain for those of the record before it.
   const bool is_stuck = info->last_records && has_lost_its_keepers(step, p, info->last_records->in_force) &&
                         !has_lost_its_keepers(step, p, *p.strict->record);
-  return is_stuck ? Reason::unfinished : Reason::none;
+  return is_stuck ? std::optional(ElectionCause::unfinished_epoch) : std::nullopt;
 }
 
 void add(std::string& text, std::string_view more) {
@@ -148,12 +140,13 @@ void note_missing(Step& step, MonitoredPrimary& p, std::string missing, Millis p
 void stop_waiting(MonitoredPrimary& p) { FailoverWriter::candidacy(p).candidate_at.reset(); }
 
 void repeat_order(Step& step, MonitoredPrimary& p) {
-  const FailoverOrder order = p.candidacy->forced_order;
-  if (!Fencing::is_possible(p, order)) {  // the replicas are about to follow again
+  const PendingOrder& pending = *p.candidacy->pending_order;
+  const ElectionCause cause = pending.cause == ElectionCause::ordered ? ElectionCause::repeated_order : pending.cause;
+  if (!Fencing::is_possible(p, cause, pending.order)) {  // The replicas are about to follow the primary again.
     step.due(step.now + kRepeatPause);
     return;
   }
-  stand_for_election(step, p, {.forced = true, .order_given = order, .repeated = true});
+  stand_for_election(step, p, cause, pending.order);
 }
 
 }  // namespace
@@ -191,13 +184,12 @@ bool consider_strict_election(Step& step, MonitoredPrimary& p) {
   const StrictGroup& strict = *p.strict;
   const bool at_work = p.failover->before_promotion();
   if (!is_protected(p) && !(at_work && p.failover->succession)) {
-    if (at_work || candidacy.forced_until || p.o_down || !begins_strict_mode(p)) {
+    if (at_work || candidacy.pending_order || p.o_down || !begins_strict_mode(p)) {
       note_missing(step, p, {}, {});
       return false;
     }
   }
   keeper_id(step, p);
-  if (candidacy.forced_until && step.due(*candidacy.forced_until)) candidacy.forced_until.reset();
   if (at_work) {
     // A voter may fail only when it is fenced, and the leader then waits for it until the election times out.
     if (std::string voters = missing_voters(p); !voters.empty() && strict.missing.empty()) {
@@ -205,51 +197,47 @@ bool consider_strict_election(Step& step, MonitoredPrimary& p) {
     }
     return stop_waiting(p), true;
   }
-  Reason reason = reason_to_stand(step, p);
-  const bool wants_rebuild = reason != Reason::begins && needs_rebuild(step, p);
+  std::optional<ElectionCause> cause = cause_to_stand(step, p);
+  const bool begins = cause == ElectionCause::strict_start;
+  const bool wants_rebuild = !begins && needs_rebuild(step, p);
   const std::string obstacle = wants_rebuild ? missing_to_rebuild(p) : "";
   const bool rebuilds = wants_rebuild && obstacle.empty();
-  if (rebuilds && reason == Reason::none) reason = Reason::rebuilds;
-  std::string missing = reason == Reason::begins ? missing_to_begin(step, p)
-                        : reason == Reason::none ? ""
-                                                 : missing_voters(p);
-  if (reason != Reason::begins) add(missing, missing_keepers(p));
+  if (rebuilds && !cause) cause = ElectionCause::rebuild;
+  std::string missing = begins ? missing_to_begin(step, p) : !cause ? "" : missing_voters(p);
+  if (!begins) add(missing, missing_keepers(p));
   if (!missing.empty()) add(missing, obstacle);
-  const bool is_urgent = reason != Reason::none && reason != Reason::begins && !rebuilds;
+  const bool is_urgent = cause && !begins && !rebuilds;
   note_missing(step, p, std::move(missing), is_urgent ? kOldRecord : kBeginningTakes);
-  if (reason == Reason::none && !candidacy.forced_until) {
+  if (!cause && !candidacy.pending_order) {
     candidacy.defeats = 0;
     return stop_waiting(p), true;
   }
   ease_hold(step, p);
   if (!step.due(candidacy.next_attempt_at)) return stop_waiting(p), true;
-  if (candidacy.forced_until) return repeat_order(step, p), true;
+  if (candidacy.pending_order) return repeat_order(step, p), true;
   const bool is_ready = rebuilds || strict.missing.empty();
   if (!is_ready) {
     // Our record may be an old one, and the one in force ask for less. Without keepers, an attempt would only delay
     // the sentinels that can rebuild the record.
-    const bool may_try = reason != Reason::begins && p.is_strict() && reachable_voters(p, *strict.record) > 0 &&
+    const bool may_try = !begins && p.is_strict() && reachable_voters(p, *strict.record) > 0 &&
                          !has_lost_its_keepers(step, p, *newest_known_record(p));
     const Instant earliest = std::max(*strict.missing_since + kOldRecord, candidacy.needs_replica_until);
     if (!may_try || !step.due(earliest)) return stop_waiting(p), true;
   }
   const bool is_unguarded =
-      reason == Reason::rebuilds && p.is_strict() && has_replaced_its_keepers(p, *newest_known_record(p));
+      cause == ElectionCause::rebuild && p.is_strict() && has_replaced_its_keepers(p, *newest_known_record(p));
   const bool others_may_act =
-      reason == Reason::unfinished || (rebuilds && !is_unguarded) || (reason == Reason::begins && p.is_strict());
-  const Instant turn = step.now +
-                       rank_among(step, p, *p.config_epoch, reason == Reason::down) * step.timings.candidate_step +
-                       (others_may_act ? kLeaderFinishes : Millis(0));
+      cause == ElectionCause::unfinished_epoch || (rebuilds && !is_unguarded) || (begins && p.is_strict());
+  const Instant turn =
+      step.now + rank_among(step, p, *p.config_epoch, cause == ElectionCause::down) * step.timings.candidate_step +
+      (others_may_act ? kLeaderFinishes : Millis(0));
   candidacy.candidate_at = std::min(candidacy.candidate_at.value_or(turn), turn);
   if (!step.due(*candidacy.candidate_at)) return true;
   if (!is_ready) {
     candidacy.needs_replica_until =
         step.now + std::max<Nanos>(p.election_timeout(step.timings), 2 * p.settings.failover_timeout);
   }
-  stand_for_election(step, p,
-                     {.finishing = reason != Reason::down && reason != Reason::begins,
-                      .procedural = reason != Reason::down && reason != Reason::not_serving,
-                      .succession = Succession{}});
+  stand_for_election(step, p, *cause);
   return true;
 }
 

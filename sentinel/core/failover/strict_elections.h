@@ -1,8 +1,5 @@
-// Elections in groups in strict mode: when this sentinel stands, and which votes suffice.
-//
-// Besides a dead primary there are these reasons to stand: strict mode begins; the record has to be rebuilt; the node at the primary's address is not the
-// primary of this epoch (it has restarted without its data, say); or an epoch was begun that has no primary, because its leader
-// is gone or was not elected. The last one ends with the present primary being confirmed, if that is well.
+// Decides when this sentinel stands for election in a group in strict mode, and which votes suffice. The causes are in
+// rules/election_cause.h. If the primary is healthy, an election for an unfinished epoch or a rebuild confirms it.
 #pragma once
 
 #include "sentinel/core/monitored/step.h"

@@ -18,6 +18,7 @@
 
 #include "sentinel/core/monitored/instance.h"
 #include "sentinel/core/monitored/strict_group.h"
+#include "sentinel/core/rules/election_cause.h"
 
 namespace holdfast::sentinel {
 
@@ -55,14 +56,9 @@ struct Handover {
 
 struct Failover {
   FailoverState state = FailoverState::none;
-  Epoch epoch;                // its own: votes are asked and counted in it, the new configuration carries it
-  bool forced = false;        // by an operator: the primary need not be down, the votes are needed all the same
-  FailoverOrder order_given;  // if forced
-  bool repeated = false;      // strict mode: the order was tried before, and something came between
-  bool adopting = false;      // a hand-over was completed that nobody leads: its outcome becomes the configuration
-  bool settling = false;      // the primary answers, but decide() needs a new epoch (rules/primary_choice.h)
-  bool finishing = false;     // strict mode: somebody has promised to obey an epoch, and it has no primary
-  bool procedural = false;    // strict mode needs this election although the primary has not failed
+  Epoch epoch;  // Votes are requested and counted in this epoch, and the new configuration carries it.
+  ElectionCause cause = ElectionCause::down;
+  FailoverOrder order_given;
   std::optional<Succession> succession{};  // strict mode
   Handover handover;
   Instant started;
@@ -78,6 +74,15 @@ struct Failover {
 
   bool before_promotion() const { return state != FailoverState::none && state != FailoverState::reconf_slaves; }
   bool leading() const { return state >= FailoverState::select_slave; }
+  bool is_forced() const { return rules_for(cause).aim == ElectionRules::Aim::replace; }
+  bool needs_outage() const { return rules_for(cause).aim == ElectionRules::Aim::recover; }
+};
+
+// An ordered failover that has not reached its goal, and is attempted again until a deadline.
+struct PendingOrder {
+  ElectionCause cause = ElectionCause::ordered;
+  FailoverOrder order{};
+  Instant until;
 };
 
 // When this sentinel may stand for election, and whom it has promised its vote.
@@ -86,8 +91,7 @@ struct Candidacy {
   Instant next_attempt_at;              // no failover of our own before
   int defeats = 0;                      // elections lost in a row that nobody else won
   std::optional<Instant> candidate_at;  // ODOWN, allowed, waiting for our turn
-  std::optional<Instant> forced_until;  // an operator's failover lost a split vote, and is tried again until then
-  FailoverOrder forced_order;           // what was ordered then
+  std::optional<PendingOrder> pending_order;
   std::optional<Instant> abdicated_at;  // the primary follows one of its replicas, and nobody has told us why
   std::optional<Instant> unsettled_at;  // since then a new epoch has been needed although the primary answers
   std::optional<RunId> held_for;        // we gave our vote to this one and leave it the time to act

@@ -78,12 +78,9 @@ void blame_sickness(FailoverRecord& record, const MonitoredPrimary& primary, Ins
 }
 
 std::string trigger_of(const MonitoredPrimary& primary) {
-  const Failover& failover = *primary.failover;
   if (is_new_group(primary)) return "initial";
-  if (failover.procedural) return "strict";
-  if (failover.forced) return "forced";
-  if (failover.settling) return "settled";
-  return primary.tenure.yielded ? "emptied" : "crash";
+  const std::string_view trigger = rules_for(primary.failover->cause).trigger;
+  return std::string(trigger == "crash" && primary.tenure.yielded ? "emptied" : trigger);
 }
 
 }  // namespace
@@ -152,7 +149,7 @@ void FailoverRecorder::begin(const MonitoredPrimary& primary, Instant now) {
                         .candidates = {}};
   if (primary.node->s_down) record.phases.push_back({"sdown", primary.node->s_down_since - now});
   if (primary.o_down) record.phases.push_back({"odown", primary.o_down_since - now});
-  if (primary.failover->order_given.for_sickness) blame_sickness(record, primary, now);
+  if (primary.failover->cause == ElectionCause::sick) blame_sickness(record, primary, now);
   open_[primary.id] = std::move(record);
 }
 

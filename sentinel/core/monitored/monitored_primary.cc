@@ -188,7 +188,7 @@ std::vector<PeerBallot> MonitoredPrimary::ballots() const {
 // primary died.
 SelectionLimits MonitoredPrimary::selection_limits(Instant now, const Timings& timings, bool ordered) const {
   const bool waited = node->s_down && now - node->s_down_since >= settings.failover_timeout;
-  const bool by_order = ordered || failover->forced;
+  const bool by_order = ordered || failover->is_forced();
   const auto data_wait_end = data_wait_ends();
   const bool waited_for_data = data_wait_end && now >= *data_wait_end;
   // Replicas that do not hold would copy a stranger's data during a wait, and a cache is better off empty than down.

@@ -88,7 +88,7 @@ struct MonitoredPrimary {
   bool has_primary() const { return node->address.port != 0; }
   // Returns whether a joined group is not ready to elect a primary, and no election is under way or ordered.
   bool waits_for_members() const {
-    return joined && !joined->missing.empty() && !failover->before_promotion() && !candidacy->forced_until;
+    return joined && !joined->missing.empty() && !failover->before_promotion() && !candidacy->pending_order;
   }
 
   size_t voters() const { return std::max(peers.size() + 1, joined ? joined->min_voters : 0); }
