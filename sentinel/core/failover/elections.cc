@@ -25,7 +25,9 @@ namespace {
 
 // Primaries that fail within this time of each other share an epoch.
 constexpr Millis kEpochIsShared{2000};
-constexpr int kQuickTries = 6;         // after so many lost elections the pause doubles each time
+constexpr Millis kLongestVote{
+    2000};                      // A longer one says nothing about the next, as it has put a sentinel into TILT mode.
+constexpr int kQuickTries = 6;  // after so many lost elections the pause doubles each time
 constexpr Millis kAdoptionPause{500};  // the leader of a hand-over is left so long to tell us of it
 
 // Returns the epoch for a new election: the next one, or the current one if it was raised a moment ago for another
@@ -142,8 +144,12 @@ void lose_election(Step& step, MonitoredPrimary& p, const Tally& tally) {
     return abort_failover(step, p, Event::failover_abort_not_elected, p.election_timeout(step.timings));
   }
   const int64_t rank = rank_among(step, p, p.failover->epoch, false);
-  const Nanos turn = step.timings.candidate_step;
-  Nanos pause = turn / 2 + rank * turn + Nanos(step.random.below(static_cast<uint64_t>(turn.count() / 2) + 1));
+  // The vote splits again unless a candidate's request arrives before the next one's turn. The candidate must first save
+  // its own vote, and a rewrite of its config file can delay that by two more syncs.
+  const Nanos shortest = step.timings.candidate_step;
+  const Nanos vote_time = p.failover->vote_time.value_or(step.now - p.failover->started);
+  const Nanos turn = std::max(shortest, 3 * std::min<Nanos>(vote_time, kLongestVote));
+  Nanos pause = shortest / 2 + rank * turn + Nanos(step.random.below(static_cast<uint64_t>(shortest.count() / 2) + 1));
   if (tally.newer_epoch) pause += 2 * turn;
   const int patience = std::clamp(++FailoverWriter::candidacy(p).defeats - kQuickTries, 0, 10);
   pause = std::min<Nanos>(pause * (1 << patience), p.election_timeout(step.timings));
@@ -236,7 +242,10 @@ void stand_for_election(Step& step, MonitoredPrimary& p, ElectionCause cause, Fa
 }
 
 bool wins_election(Step& step, MonitoredPrimary& p) {
-  const Failover& failover = *p.failover;
+  Failover& failover = FailoverWriter::failover(p);
+  const auto has_replied = [&](const auto& peer) { return peer.second.answered_epoch >= failover.epoch; };
+  if (!failover.vote_time && std::ranges::any_of(p.peers, has_replied))
+    failover.vote_time = step.now - failover.started;
   // The primary has recovered in time. In strict mode the votes are promises, so the election must still finish.
   if (failover.needs_outage() && !failover.succession && !p.node->s_down) {
     abort_failover(step, p, Event::failover_abort_not_elected, Nanos(0));

@@ -62,6 +62,7 @@ struct Failover {
   std::optional<Succession> succession{};  // strict mode
   Handover handover;
   Instant started;
+  std::optional<Nanos> vote_time{};  // The first reply to a request for votes arrived this long after `started`.
   Instant state_since;
   Instant fresh_after;                    // an INFO after this has the replicas' final offsets
   std::optional<Instant> replicas_asked;  // in select_slave: the questions for these have left by then

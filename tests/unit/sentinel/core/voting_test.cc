@@ -1,4 +1,9 @@
 // Votes given (what a peer's ask gets) and votes asked for.
+#include <map>
+#include <set>
+#include <vector>
+
+#include "sentinel/core/rules/election.h"
 #include "tests/unit/sentinel/core/harness.h"
 
 namespace holdfast::sentinel::test {
@@ -149,6 +154,31 @@ TEST(Voting, ASplitVoteIsTriedAgainSoonInANewEpoch) {
   ASSERT_TRUE(harness.run_until([&] { return harness.noticed("+elected-leader"); }, 3s));
   EXPECT_LE(harness.now - lost, 300ms);
   EXPECT_EQ(harness.saved_state->primaries[0].leader_epoch, Epoch{6});
+}
+
+// With slow disks, candidates that are only 40 ms apart have all voted for themselves before the first request arrives.
+TEST(Voting, AfterASlowSplitVoteTheCandidatesLeaveEachOtherTimeToSaveTheirVotes) {
+  constexpr Millis kSave = 400ms;
+  UsualHarness harness;
+  std::map<Epoch, Instant> stood_at;
+  for (const Endpoint& peer : {kPeer1, kPeer2}) {
+    harness.server(peer).answer = [&, own = peer == kPeer1 ? id('b') : id('c')](const Request& request) {
+      if (!request.candidate) return Reply::array({Reply::number(1), Reply::bulk("*"), Reply::number(0)});
+      if (stood_at.emplace(request.epoch, harness.now).second) harness.now += kSave;
+      return ballot(true, own, request.epoch.value);
+    };
+  }
+  harness.kill(kPrimary);
+  ASSERT_TRUE(harness.run_until([&] { return stood_at.contains(Epoch{10}); }, 30s));
+  std::set<int64_t> ranks;
+  for (Epoch epoch{5}; epoch < Epoch{10}; epoch = epoch.next()) {
+    const auto rank = static_cast<int64_t>(candidate_rank(id('a'), std::vector{id('b'), id('c')}, "mymaster", epoch));
+    const Nanos pause = stood_at[epoch.next()] - stood_at[epoch] - kSave;
+    EXPECT_GE(pause, rank * 3 * kSave) << "after epoch " << epoch.value;
+    EXPECT_LE(pause, rank * 3 * kSave + 200ms) << "after epoch " << epoch.value;
+    ranks.insert(rank);
+  }
+  EXPECT_GT(ranks.size(), 1U);
 }
 
 // Conf files that were copied with their `announce-ip`: what we ask the others comes to ourselves.
