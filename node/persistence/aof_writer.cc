@@ -205,6 +205,19 @@ void AofWriter::sync_now() {
   request_sync(clock_.now());
 }
 
+bool AofWriter::sync_and_wait() {
+  if (failed()) return false;
+  sync_requested_ = appended_;
+  enqueue({.bytes = std::exchange(buffer_, {}), .end_offset = appended_, .sync = true, .sync_file = true});
+  const FileTimer timer(ExpectedWait::For::writer);
+  std::unique_lock lock(mutex_);
+  const auto is_done = [this] { return failed() || (jobs_.empty() && busy_ == 0 && durable_offset() == appended_); };
+  // The log threads signal only their writes, so that an ordinary sync wakes nobody.
+  while (!wrote_.wait_for(lock, Millis(1), is_done)) {
+  }
+  return !failed();
+}
+
 void AofWriter::request_sync(Instant now) {
   last_sync_ = now;
   delay_counted_ = false;

@@ -100,6 +100,8 @@ class AofWriter final : public EffectSink {
   // Call it when somebody waits for the disk: under everysec, syncs what was fed now. Turns that ask during a sync
   // share the next one.
   void sync_now();
+  // Syncs what was fed, whatever the policy says, and waits for the disk. Returns false if the AOF has failed.
+  bool sync_and_wait();
   // Makes a log thread do the next write, so that it cannot block the executor if the disk has hung unnoticed.
   void distrust_disk() { distrusts_disk_ = true; }
   // Returns whether rotate() would leave the end of the current file to be synced while the next one is written.

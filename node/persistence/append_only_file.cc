@@ -319,6 +319,13 @@ void AppendOnlyFile::disable(SnapshotSaver& saver) {
   rewrite_scheduled_ = false;
 }
 
+bool AppendOnlyFile::sync_to_end() {
+  if (state_ != State::on || lacks_base()) return false;
+  note_place();
+  note_position();
+  return writer_->sync_and_wait();
+}
+
 Result<> AppendOnlyFile::close(const DataSource& source, const RdbHeader& header) {
   if (state_ == State::off) return {};
   if (state_ == State::on) {

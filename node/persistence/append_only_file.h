@@ -122,6 +122,8 @@ class AppendOnlyFile final : public EffectSink {
   void enable_in_any_case();
   // appendonly no: flushes and syncs, then stops logging and the running rewrite.
   void disable(SnapshotSaver& saver);
+  // Writes the current position and waits until the AOF is durable. Returns whether it then has the whole dataset.
+  bool sync_to_end();
   // Clean shutdown: writes the position of the log's end and syncs a last time. If no base fits the data (the first one
   // is incomplete, or the log has failed), first writes `source` as one, which takes as long as a save. The saver must
   // be idle. After an error the log is still on, and waits for a rewrite.

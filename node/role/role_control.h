@@ -49,6 +49,8 @@ class RoleControl {
   virtual bool handover_confirmed() const { return false; }
   // Reports that the process is about to exit, so that it is not promoted.
   virtual void set_leaving(bool /*leaving*/) {}
+  // Reports that the AOF on disk has the whole dataset. No write may follow before set_leaving(false).
+  virtual void durable_before_exit() {}
 };
 
 }  // namespace holdfast::node

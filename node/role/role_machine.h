@@ -89,7 +89,8 @@ class RoleMachine final : public RoleControl {
   std::vector<RunId> watching_sentinels() const override;
   // In strict mode, the successor would wait a second for a voter that never connects, so this waits for the link.
   bool handover_confirmed() const override { return confirmed_ && (!strict_.on() || link_up()); }
-  void set_leaving(bool leaving) override { leaving_ = leaving; }
+  void set_leaving(bool leaving) override;
+  void durable_before_exit() override { strict_.end(); }
 
   // --- Cluster mode, whose core decides the role. REPLICAOF uses the first two as well.
   // A replica takes data only from the cluster node `node`, and gives up its own only for a node that it did not

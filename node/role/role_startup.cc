@@ -142,6 +142,11 @@ void RoleMachine::confirm() {
   if (recovering() && loaded_ && !recovery_.active()) (void)transition({RoleState::primary, RoleCause::recovery});
 }
 
+void RoleMachine::set_leaving(bool leaving) {
+  leaving_ = leaving;
+  if (!leaving) strict_.cancel_end();
+}
+
 void RoleMachine::shut_down(bool all_saved) {
   if (all_saved) strict_.end();
   membership_.shut_down(all_saved);

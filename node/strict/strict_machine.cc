@@ -119,6 +119,10 @@ void StrictMachine::end() {
   if (on()) (void)state_file_.keep(promise_->kept(), std::min(env_.stream.written(), env_.stream.offset()));
 }
 
+void StrictMachine::cancel_end() {
+  if (on() && state_file_.kept()) poll();
+}
+
 // Sentinels that have lost their files must not take an outdated primary for the start of a new group. So the node
 // remembers that it has been in an epoch, even when its voter ID is lost.
 void StrictMachine::note_last_epoch() {

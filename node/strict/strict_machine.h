@@ -43,7 +43,10 @@ class StrictMachine final : public CommitListener {
   void configure();  // the options may have changed
   // The dataset is loaded. `exact`: its replication offset is known, so this may be the same voter as before the restart.
   void begin(bool exact, DataOrigin origin);
-  void end();  // call before a clean exit, once the whole dataset is on disk
+  // Saves the vote for the next process. Call it before an exit, once the whole dataset is on disk.
+  void end();
+  // The node keeps running after all, so a saved vote must not outlive writes that are acknowledged from memory.
+  void cancel_end();
   // Call at the end of each turn of the event loop, with the time that its commands took.
   void end_turn(Nanos took = Nanos(0));
   // A client's reply must wait for proof that this node is still the primary. This raises changes_end() accordingly.

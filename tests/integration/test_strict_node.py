@@ -1,5 +1,7 @@
 """A node in strict mode obeys orders that name their epoch. This test gives them as a sentinel would."""
 
+import shutil
+import signal
 import time
 
 import pytest
@@ -309,6 +311,51 @@ def test_a_copy_that_syncs_each_write_survives_its_process(space):
     poll(lambda: "\nstrict: " not in state.read_text(), 20, "the voter state is gone")
     again.kill()
     assert strict(space.node(replica.name, "", port=replica.port))["copy"] != before["copy"]
+
+
+SNAPSHOT_BESIDE_AOF = CONF + "appendonly yes\nappendfsync everysec\nsave 3600 1\n"
+
+
+def group_with_a_key(space: Workspace) -> Group:
+    group = Group(space, 2, SNAPSHOT_BESIDE_AOF)
+    group.elect()
+    group.wait_state("on")
+    ask(group.primary, "SET", "key", "1")
+    for node in group.nodes:
+        poll(lambda node=node: rewrites_done(node), 20, "the AOF has its base")
+    return group
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize("index", [0, 1], ids=["primary", "replica"])
+def test_a_voter_that_is_killed_during_its_final_snapshot_keeps_its_vote(space: Workspace, index: int) -> None:
+    node = group_with_a_key(space).nodes[index]
+    before = strict(node)
+    ask(node, "CONFIG", "SET", "rdb-key-save-delay", 600_000_000)
+    node.signal(signal.SIGTERM)
+    node.wait_log("Saving the final RDB snapshot")
+    node.kill()
+    again = space.node(node.name, "", port=node.port)
+    after = strict(again)
+    assert (after["copy"], after["promised"]) == (before["copy"], before["promised"])
+    assert again.info("keyspace")["db0"]["keys"] == 1
+
+
+@pytest.mark.parametrize("index", [0, 1], ids=["primary", "replica"])
+def test_a_voter_whose_shutdown_fails_loses_its_vote_in_a_later_crash(space: Workspace, index: int) -> None:
+    group = group_with_a_key(space)
+    node = group.nodes[index]
+    voter = strict(node)["copy"]
+    snapshot = node.folder / "dump.rdb"
+    snapshot.unlink(missing_ok=True)
+    (snapshot / "occupied").mkdir(parents=True)
+    with pytest.raises(redis.exceptions.ResponseError, match="Errors trying to SHUTDOWN"):
+        ask(node, "SHUTDOWN")
+    assert "\nstrict: " not in (node.folder / f"node-{node.port}.state").read_text()
+    assert ask(group.primary, "INCR", "key") == 2
+    node.kill()
+    shutil.rmtree(snapshot)
+    assert strict(space.node(node.name, "", port=node.port))["copy"] != voter
 
 
 def test_a_restarted_voter_does_not_remove_its_saved_state(space):

@@ -396,6 +396,8 @@ void ProcessDriver::save_and_leave() {
       whole && (request_.save == ShutdownRequest::Save::always ||
                 (request_.save == ShutdownRequest::Save::by_save_points && persistence_->rdb().saves_at_shutdown()));
   const InsistentInterrupt interrupt(temporary_rdb_path(".", ::getpid()), options_.pidfile);
+  // The process may be killed during the snapshot, which can outlast the host's stop timeout. A restart needs only the AOF.
+  if (save && persistence_->aof().file().sync_to_end()) node_->role_control().durable_before_exit();
   // SHUTDOWN NOSAVE FORCE exits at once, even if the log lacks a base.
   const bool leave = !whole || (request_.save == ShutdownRequest::Save::never && request_.force);
   if (!persistence_->finish(save, request_.force,

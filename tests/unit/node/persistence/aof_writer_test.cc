@@ -114,6 +114,27 @@ TEST_F(AofWriterTest, CountsAWrittenBufferUntilItIsFreed) {
   EXPECT_TRUE(eventually([&] { return writer_->buffered_bytes() < value.size(); }));
 }
 
+TEST_F(AofWriterTest, WaitsForASyncUnderEveryPolicyAndContinuesAfterIt) {
+  for (const FsyncPolicy policy : {FsyncPolicy::no, FsyncPolicy::everysec, FsyncPolicy::always}) {
+    start(policy);
+    for (const std::string_view value : {"first", "second"}) {
+      feed(*writer_, 0, {"SET", "k", value});
+      ASSERT_TRUE(writer_->sync_and_wait());
+      EXPECT_EQ(writer_->durable_offset(), writer_->appended_offset());
+      EXPECT_TRUE(fs_.content("log").contains(value));
+    }
+    EXPECT_TRUE(writer_->close());
+  }
+}
+
+TEST_F(AofWriterTest, AFailedSyncEndsTheWaitForIt) {
+  start(FsyncPolicy::everysec);
+  feed(*writer_, 0, {"SET", "k", "1"});
+  fs_.fail_operation(Operation::sync, EIO);
+  EXPECT_FALSE(writer_->sync_and_wait());
+  EXPECT_EQ(writer_->durable_offset(), 0U);
+}
+
 TEST_F(AofWriterTest, WritesLongValuesFromWhereTheyLie) {
   for (const FsyncPolicy policy : {FsyncPolicy::no, FsyncPolicy::everysec, FsyncPolicy::always}) {
     start(policy);
