@@ -277,8 +277,9 @@ def build_mutant(mutation: Mutation, build: pathlib.Path, scratch: pathlib.Path)
     source, compiled, binary = scratch / "mutant.cc", scratch / "mutant.o", scratch / "simulator"
     command, original = compile_command(build, mutation.path)
     text = mutated_source(mutation)
-    # The other files of a unity build are compiled again too, because they may have inlined the original.
-    if not original.endswith(f"/{mutation.path}"):
+    # The other files of a unity build are compiled again too, because they may have inlined the original. The merged units of
+    # the development build take too long for that. Their calls are hardly ever inlined, which could only hide a mutation.
+    if not original.endswith(f"/{mutation.path}") and "/CMakeFiles/unit_" not in original:
         lines = pathlib.Path(original).read_text().splitlines()
         text = "\n".join(text if line.endswith(f'/{mutation.path}"') else line for line in lines)
     source.write_text(text)
