@@ -63,11 +63,14 @@ void PlannedHandover::begin(Step& step, MonitoredPrimary& p) {
 }
 
 // A new connection may lead to another group's primary, so FAILOVER waits for the first INFO on it. A stalled primary
-// has until the handover's deadline to reply.
+// has until the handover's deadline to reply. That wait must not shorten the handover itself, whose timeout loses writes,
+// but the other sentinels leave the leader only the election timeout.
 void PlannedHandover::send_order(Step& step, MonitoredPrimary& p) {
   Handover& handover = FailoverWriter::failover(p).handover;
   if (handover.sent || !may_command(*p.node)) return;
   handover.sent = true;
+  handover.deadline = std::max(handover.deadline, std::min(step.now + handover_limit(step, p) + kTakeoverLimit,
+                                                           p.failover->started + p.election_timeout(step.timings)));
   handover.order = connections_.send_after_save(step, p.node->command,
                                                 Request{.kind = Request::Kind::hand_over,
                                                         .target = p.node->as_called(p.failover->promoted->address),

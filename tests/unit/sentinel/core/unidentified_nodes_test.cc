@@ -94,6 +94,20 @@ TEST_F(UnidentifiedNode, AHandoverWaitsUntilItsDeadlineForInfoOnANewConnection) 
   EXPECT_EQ(core.primary_address("mymaster"), kReplica1);
 }
 
+TEST_F(UnidentifiedNode, TheWaitForInfoDoesNotShortenTheHandover) {
+  server(kPrimary).on_failover = FakeServer::OnFailover::hangs;
+  server(kPrimary).silent = true;
+  disconnect(kPrimary);
+  order_failover();
+  run_for(2s);
+  wake(kPrimary);
+  run_for(2900ms);
+  EXPECT_EQ(server(kPrimary).count(Request::Kind::hand_over), 1U);
+  EXPECT_EQ(server(kPrimary).count(Request::Kind::keep_role), 0U);
+  run_for(200ms);
+  EXPECT_EQ(server(kPrimary).count(Request::Kind::keep_role), 1U);
+}
+
 TEST_F(UnidentifiedNode, APrimaryThatNeverRepliesIsReplacedWithoutAHandover) {
   server(kPrimary).silent = true;
   disconnect(kPrimary);
