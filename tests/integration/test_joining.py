@@ -167,7 +167,7 @@ def test_the_last_primary_resumes_while_a_replica_is_absent(space):
 
 @long
 def test_restarted_sentinels_leave_a_serving_primary_alone(space):
-    group = JoinedGroup(space)
+    group = JoinedGroup(space, down_after_ms=1000)
     primary = group.start()
     epoch = primary.state()["config-epoch"]
     with primary.node.client(single_connection_client=True) as client:

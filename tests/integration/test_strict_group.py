@@ -65,7 +65,7 @@ def test_nodes_without_config_and_client_form_a_group_and_fail_over(space: Works
 @pytest.mark.quick
 def test_hosts_are_restarted_in_turn_while_clients_write(space):
     """As an upgrade does it, with the default of shutdown-timeout: the primary hands over before it ends."""
-    group = Group(space, node_conf='appendonly yes\nrepl-diskless-sync-delay 0\n', strict=True)
+    group = Group(space, node_conf='appendonly yes\nrepl-diskless-sync-delay 0\n', strict=True, down_after_ms=1000)
     load, first = Load(group, writers=2, per_second=500), group.primary
     try:
         for host in (1, 2, 0):

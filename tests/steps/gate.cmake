@@ -43,6 +43,8 @@ step(arm64 40 RUN "tests/systems/arm64 --demo")
 
 step(build-release 120 COMPUTES RUN "build release programs unit_tests simulators")
 step(unit 20 NEEDS build-release RUN "gtest release unit")
+# On the release build, this test makes its package with the commands of install.md.
+step(install-guide 30 WAITS NEEDS build-release RUN "pytest release --no-skips tests/integration/test_package_smoke.py")
 step(simulators 60 COMPUTES NEEDS build-release RUN "HOLDFAST_SIM_SEEDS=2000 gtest release simulator")
 step(fresh-seeds 30 NEEDS build-release RUN "tests/search 10m simulators")
 step(mutations 90 COMPUTES NEEDS build-release RUN [=["$PYTHON" tests/simulation/mutations.py]=])
