@@ -66,6 +66,7 @@ def test_the_steps_are_valid_and_need_only_steps_that_exist(tmp_path: pathlib.Pa
         assert_valid(step["command"][-1])
         assert all(set(each["value"]) <= set(names) for each in step["properties"] if each["name"] == "FIXTURES_REQUIRED")
     assert run("tests/steps/run", tier, "missing").returncode == 2
+    assert "[--list] [step...]" in run("tests/steps/run", tier, "--help").stdout
 
 
 def assert_valid(commands: str) -> None:

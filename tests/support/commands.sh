@@ -16,7 +16,7 @@ usage() { sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$1"; }
 
 # install_for <section of packages.txt>...: installs those packages, and everything that CI needs.
 install_for() {
-  deploy/install-packages --node build test ci "$@"
+  deploy/install-packages --node build test lint ci "$@"
   tests/support/reference_redis
   local installed=tests/interop/node_modules/.holdfast-lock
   if ! cmp -s tests/interop/package-lock.json "$installed"; then

@@ -32,7 +32,7 @@ def main() -> int:
     if options.record and (options.base or options.all or options.paths):
         parser.error("--record has to lint every change, so it cannot be combined with --base, HOLDFAST_LINT_BASE, --all or paths")
     if missing := [program for program in (clang_tidy.PROGRAM, clang_tidy.COMPILER, PYFLAKES) if not shutil.which(program)]:
-        parser.error(f"{' and '.join(missing)} not found: run `deploy/install-packages ci`")
+        parser.error(f"{' and '.join(missing)} not found: run `deploy/install-packages lint`")
 
     if options.all:
         return 0 if lint(changes.whole_files(ROOT, "common", "node", "sentinel", "*.py"), options.paths) else 1
