@@ -72,6 +72,7 @@ def test_copied_volumes_form_a_separate_group(space: Workspace, strict: bool) ->
 
 
 @each_mode
+@pytest.mark.quick
 def test_a_restarted_follower_keeps_its_data_from_a_copy_until_it_gets_replicaof(space: Workspace, strict: bool) -> None:
     production = JoinedGroup(space, strict=strict, down_after_ms=5000)
     primary = production.start()
