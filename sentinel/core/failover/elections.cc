@@ -25,9 +25,7 @@ namespace {
 
 // Primaries that fail within this time of each other share an epoch.
 constexpr Millis kEpochIsShared{2000};
-constexpr Millis kLongestVote{
-    2000};                      // A longer one says nothing about the next, as it has put a sentinel into TILT mode.
-constexpr int kQuickTries = 6;  // after so many lost elections the pause doubles each time
+constexpr int kQuickTries = 6;         // after so many lost elections the pause doubles each time
 constexpr Millis kAdoptionPause{500};  // the leader of a hand-over is left so long to tell us of it
 
 // Returns the epoch for a new election: the next one, or the current one if it was raised a moment ago for another
@@ -145,10 +143,12 @@ void lose_election(Step& step, MonitoredPrimary& p, const Tally& tally) {
   }
   const int64_t rank = rank_among(step, p, p.failover->epoch, false);
   // The vote splits again unless a candidate's request arrives before the next one's turn. The candidate must first save
-  // its own vote, and a rewrite of its config file can delay that by two more syncs.
+  // its own vote, and a rewrite of its config file can delay that by two more syncs. All turns and the vote itself must
+  // fit into the election timeout, after which an operator's order would be dropped.
   const Nanos shortest = step.timings.candidate_step;
   const Nanos vote_time = p.failover->vote_time.value_or(step.now - p.failover->started);
-  const Nanos turn = std::max(shortest, 3 * std::min<Nanos>(vote_time, kLongestVote));
+  const Nanos longest = Nanos(p.election_timeout(step.timings)) / static_cast<int64_t>(p.voters() + 3);
+  const Nanos turn = std::max(shortest, std::min(3 * vote_time, longest));
   Nanos pause = shortest / 2 + rank * turn + Nanos(step.random.below(static_cast<uint64_t>(shortest.count() / 2) + 1));
   if (tally.newer_epoch) pause += 2 * turn;
   const int patience = std::clamp(++FailoverWriter::candidacy(p).defeats - kQuickTries, 0, 10);

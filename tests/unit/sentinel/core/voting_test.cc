@@ -158,7 +158,7 @@ TEST(Voting, ASplitVoteIsTriedAgainSoonInANewEpoch) {
 
 // With slow disks, candidates that are only 40 ms apart have all voted for themselves before the first request arrives.
 TEST(Voting, AfterASlowSplitVoteTheCandidatesLeaveEachOtherTimeToSaveTheirVotes) {
-  constexpr Millis kSave = 400ms;
+  constexpr Millis kSave = 300ms;
   UsualHarness harness;
   std::map<Epoch, Instant> stood_at;
   for (const Endpoint& peer : {kPeer1, kPeer2}) {
@@ -179,6 +179,21 @@ TEST(Voting, AfterASlowSplitVoteTheCandidatesLeaveEachOtherTimeToSaveTheirVotes)
     ranks.insert(rank);
   }
   EXPECT_GT(ranks.size(), 1U);
+}
+
+TEST(Voting, ASlowSplitVoteDoesNotDropAnOperatorsOrder) {
+  UsualHarness harness;
+  std::set<Epoch> epochs;
+  for (const Endpoint& peer : {kPeer1, kPeer2}) {
+    harness.server(peer).answer = [&](const Request& request) {
+      if (request.candidate && epochs.insert(request.epoch).second) harness.now += 1500ms;
+      return ballot(false, id('b'), request.epoch.value + 1);
+    };
+  }
+  auto outcome = harness.core.failover("mymaster", {}, harness.now);
+  ASSERT_TRUE(outcome.result);
+  harness.perform(std::move(outcome.actions));
+  EXPECT_TRUE(harness.run_until([&] { return epochs.size() == 5; }, 60s));
 }
 
 // Conf files that were copied with their `announce-ip`: what we ask the others comes to ourselves.
