@@ -17,6 +17,7 @@
 #include "common/memory/teardown.h"
 #include "common/process/cpu_limit.h"
 #include "common/process/exit_signs.h"
+#include "common/process/invariants.h"
 #include "common/process/process.h"
 #include "common/server/client_settings.h"
 #include "common/server/process_title.h"
@@ -490,6 +491,7 @@ void NodeServer::end_turn() {
   node_.commit_gate().end_turn(
       {persistence_.aof_offset(), static_cast<uint64_t>(replication_.role().strict().changes_end() + 1)},
       node_.in_transaction());
+  process::assert_invariants(replication_.role());
 }
 
 void NodeServer::start_ticking() {

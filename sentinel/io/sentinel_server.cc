@@ -12,6 +12,7 @@
 #include "common/handlers/renamed_commands.h"
 #include "common/log/log.h"
 #include "common/process/exit_signs.h"
+#include "common/process/invariants.h"
 #include "sentinel/commands/info.h"
 #include "sentinel/metrics/failover_json.h"
 #include "sentinel/metrics/sentinel_api.h"
@@ -195,7 +196,16 @@ Result<> SentinelServer::perform(Actions actions) {
   }
   if (core_.begin_marker(clock_.now())) marker_.signal();
   arm_timer();
+  if (is_development_build()) check_invariants();
   return saved;
+}
+
+// A check visits every group, so a sentinel with many groups skips events in proportion to their number.
+void SentinelServer::check_invariants() {
+  constexpr size_t kGroupsPerEvent = 8;
+  if (unchecked_events_ > 0) return void(--unchecked_events_);
+  process::assert_invariants(core_);
+  unchecked_events_ = core_.primary_names().size() / kGroupsPerEvent;
 }
 
 Result<> SentinelServer::save(const PersistentState& state) {

@@ -123,6 +123,7 @@ class SentinelServer final : public Host, private LinkListener {
   int64_t started_ms(const FailoverRecord& record) const;  // Unix time
   void crash_if_simulated(const std::vector<Notice>& notices) const;
   void arm_timer();
+  void check_invariants();
   void end_after(Nanos pause, Instant latest);
   void housekeep();
   void follow_passwords();
@@ -162,6 +163,7 @@ class SentinelServer final : public Host, private LinkListener {
   FactsCollector collector_;
   metrics::LatencyHistogram stalls_;
   uint64_t save_errors_ = 0;
+  size_t unchecked_events_ = 0;  // that may pass before the invariants are checked again
   bool told_of_place_ = false;
   unsigned simulated_failures_ = 0;
   bool stopping_ = false;
