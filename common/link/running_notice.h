@@ -19,6 +19,7 @@ struct RunningNotice {
   Millis duration{0};     // it has been running for at least this long
   bool crashed = false;   // the node has crashed while executing it
   bool ended = false;     // it is no longer running
+  bool grew = false;      // the node's memory has grown considerably while it was running
 
   bool operator==(const RunningNotice&) const = default;
 };

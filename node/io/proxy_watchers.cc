@@ -1,11 +1,15 @@
 #include "node/io/proxy_watchers.h"
 
+#include <fcntl.h>
 #include <poll.h>
+#include <unistd.h>
 
+#include <array>
 #include <boost/asio/post.hpp>
 #include <string>
 #include <utility>
 
+#include "common/base/text.h"
 #include "common/process/crash_hook.h"
 
 namespace holdfast::node {
@@ -25,6 +29,7 @@ ProxyWatchers::ProxyWatchers(PulseThread& thread, RunningRequest& running)
 ProxyWatchers::~ProxyWatchers() {
   process::crash_hook = nullptr;
   thread_.stop();
+  if (statm_ >= 0) ::close(statm_);
 }
 
 Result<> ProxyWatchers::add(server::Server& server, server::Session& session, uint32_t limit) {
@@ -34,6 +39,7 @@ Result<> ProxyWatchers::add(server::Server& server, server::Session& session, ui
     ++size_;
     boost::asio::post(thread_.io(), [this, limit, transport = std::move(transport)]() mutable {
       watchers_.emplace_back(thread_.io(), std::move(transport));
+      if (statm_ < 0) statm_ = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
       if (watchers_.size() == 1) sample();
       for (; watchers_.size() > limit; --size_) watchers_.pop_front();
     });
@@ -53,9 +59,18 @@ void ProxyWatchers::report_crash() {
 
 // --- The pulse thread.
 
+// Returns 0 if the system does not report it.
+uint64_t ProxyWatchers::resident_bytes() {
+  std::array<char, 128> text{};
+  if (::pread(statm_, text.data(), text.size() - 1, 0) <= 0) return 0;
+  const auto pages = split(text.data(), ' ');
+  return pages.size() > 1 ? parse_uint64(pages[1]).value_or(0) * static_cast<uint64_t>(::getpagesize()) : 0;
+}
+
 void ProxyWatchers::sample() {
   const bool crashed = crashed_;
-  if (const auto notice = running_.sample(crashed)) {
+  const auto now = std::chrono::steady_clock::now();
+  if (const auto notice = running_.sample({now - std::exchange(sampled_at_, now), resident_bytes(), crashed})) {
     const std::string text = link::text_of(*notice);
     for (Watcher& watcher : watchers_) watcher.send(text);
   }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <list>
 #include <memory>
@@ -41,6 +42,7 @@ class ProxyWatchers {
 
   static void report_crash();
   void sample();
+  uint64_t resident_bytes();
 
   PulseThread& thread_;
   RunningRequest& running_;
@@ -49,6 +51,8 @@ class ProxyWatchers {
   // Of the pulse thread.
   std::list<Watcher> watchers_;
   net::Timer timer_;
+  std::chrono::steady_clock::time_point sampled_at_;
+  int statm_ = -1;  // /proc/self/statm stays open, because every sample reads it
 };
 
 }  // namespace holdfast::node

@@ -13,7 +13,7 @@ import pytest
 import redis
 from certificates import Certificates
 from harness import HOLDFAST, REDIS, ROOT, Group, free_port, patience, poll
-from proxies import LinkCutter, PlainClient, proxy_metrics, start_proxy
+from proxies import LinkCutter, PlainClient, proxy_metrics, start_proxy, wait_notice, watch
 from read_site import NODE_CONF, ReadSite, port_of, wait_states
 from releases import V0_4, with_0_4
 
@@ -254,6 +254,20 @@ def test_a_slow_read_takes_down_only_one_node(make_site, ends, outcome):
         assert node.cli("SCRIPT", "KILL") == "OK\n" and "killed by user" in client.read()
     else:
         assert all(other(ENDLESS).startswith(HARMFUL) for other in (site.client(), *bystanders))
+
+
+def test_a_read_that_was_running_when_its_node_was_killed_goes_to_no_other_node(make_site, ends):
+    site = make_site()
+    for node in (site.primary, *site.replicas):
+        ends.callback(node.kill)
+    client = site.client()
+    node = site.node_of(client)
+    poll(lambda: node.info("clients")["proxy_watchers"] == 1, 30, "the proxy is watching")
+    with watch(node) as notices:
+        client.send(ENDLESS)
+        wait_notice(notices, b"running")
+        node.kill()
+    assert client.read().startswith(HARMFUL) and client("GET k") == "v"
 
 
 # --- The process

@@ -9,7 +9,7 @@ import time
 import pytest
 from certificates import Certificates
 from harness import Group, Server, Workspace, poll, sanitized
-from proxies import PlainClient, proxy_metrics, start_proxy
+from proxies import PlainClient, proxy_metrics, start_proxy, wait_notice, watch
 from proxy_site import PASSWORD, Site
 from releases import RELEASES, V0_4, needs_0_4
 
@@ -17,6 +17,7 @@ pytestmark = pytest.mark.ours
 
 ENDLESS = ["EVAL", "redis.call('incr', 'half') while true do end", 0]
 KILLABLE = ["EVAL", "while true do end", 0]
+GREEDY = ["EVAL", "local t = {} for i = 1, 3000 do t[i] = string.rep('x', 10000) .. i end while true do end", 0]
 SOON_BUSY = "busy-reply-threshold 1\n"
 REPLACED = "The primary was replaced while it was executing this command."
 QUARANTINED = "an identical one may have caused a failover"
@@ -148,6 +149,22 @@ def test_a_request_that_crashes_the_primary_is_not_sent_again(site: Site) -> Non
     site.proxy.wait_log("The primary has crashed while executing a request")
     site.fail_over()
     assert REPLACED in client.read() and client("GET half") is None
+
+
+@pytest.mark.parametrize("script, quarantined", [(KILLABLE, False), (GREEDY, True)], ids=["running", "growing"])
+def test_a_request_that_was_running_when_the_primary_was_killed_is_not_sent_again(site: Site, script: list, quarantined: bool) -> None:
+    guilty, bystander = site.client(), site.client()
+    site.wait_replicated()
+    with watch(site.primary) as notices:
+        guilty.send(script, "INCR n")
+        wait_notice(notices, b"grew" if quarantined else b"running")
+        bystander.send(["EVAL", "return 7", 0])
+        site.primary.kill()
+    site.proxy.wait_log(f"The primary was lost while executing a request|{NAMED}")
+    site.fail_over()
+    assert REPLACED in guilty.read() and [guilty.read(), bystander.read()] == [1, 7]
+    if quarantined:
+        assert QUARANTINED in site.client()(*script)
 
 
 def test_a_request_that_two_primaries_die_of_without_a_notice_is_not_sent_to_a_third(space: Workspace, request: pytest.FixtureRequest) -> None:

@@ -13,6 +13,14 @@ bool is_evidence(const link::RunningNotice& notice, Millis down_after) {
          notice.duration >= (down_after > Millis(0) ? std::min(down_after / 2, kAlwaysLong) : kAlwaysLong);
 }
 
+// A large process closes its sockets only after it has freed its memory, so the failover can come first.
+std::optional<link::RunningNotice> fatal_request(const link::RunningNotice& last, Loss loss) {
+  if (last.tag == 0 || last.ended || (loss == Loss::replaced && !last.grew)) return std::nullopt;
+  link::RunningNotice fatal = last;
+  fatal.crashed |= loss == Loss::process_ended && last.grew;
+  return fatal;
+}
+
 // The name stays after the request has ended, because the failover that it caused may already be under way.
 void Blame::named(uint64_t position, uint64_t answered) {
   std::erase_if(named_, [&](uint64_t old) { return old < answered || old == position; });

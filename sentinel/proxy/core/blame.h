@@ -1,11 +1,13 @@
 // Decides which of a client's unanswered requests the next primary must reject, because they may have taken down an earlier
 // one. Positions are offsets in the client's input. Pure.
 //
-// A request is blamed if a primary named it and was then replaced. A primary that is killed, as for lack of memory, names
-// none. If that happens while it executes input that was already in flight at the previous failover, that input is blamed.
+// A request is blamed if a primary named it and was then replaced. A primary that is killed, as for lack of memory,
+// cannot send a last notice, so the request that it last reported as running counts as named. If it has reported none, and
+// was executing input that was already in flight at the previous failover, that input is blamed.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,6 +24,15 @@ bool is_evidence(const link::RunningNotice& notice, Millis down_after);
 inline bool explains_failover(const link::RunningNotice& notice, Millis tolerance) {
   return notice.duration >= tolerance / 2;
 }
+
+// How the proxy has lost a node's notices.
+enum class Loss : uint8_t {
+  process_ended,  // the node's host has closed the connection
+  replaced,       // the node may still be running, or its host may be gone
+};
+// Returns the request that may have killed the node, given the `last` notice before the loss. The result is marked as
+// `crashed` if that is so likely that the request's retries should be rejected too.
+std::optional<link::RunningNotice> fatal_request(const link::RunningNotice& last, Loss loss);
 
 class Blame {
  public:

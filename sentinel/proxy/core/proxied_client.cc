@@ -230,6 +230,10 @@ std::optional<link::Fingerprint> ProxiedClient::fingerprint_of(const link::Runni
 
 bool ProxiedClient::take_notice(const link::RunningNotice& notice) {
   blame_.clear_suspicion();
+  return take_fatal_request(notice);
+}
+
+bool ProxiedClient::take_fatal_request(const link::RunningNotice& notice) {
   if (!is_named_by(notice)) return false;
   blame_.named(notice.position, answered_);
   return true;

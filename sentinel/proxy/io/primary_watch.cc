@@ -22,6 +22,11 @@ void PrimaryWatch::close() {
   unsupported_ = false;
 }
 
+void PrimaryWatch::on_link_down(net::RespLink& /*link*/, const Error& /*error*/) {
+  close();
+  broken_();
+}
+
 void PrimaryWatch::on_link_push(net::RespLink& /*link*/, const resp::Reply& message) {
   if (const auto notice = link::parse_running_notice(message)) noticed_(*notice);
 }

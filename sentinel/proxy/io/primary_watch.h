@@ -16,9 +16,10 @@ namespace holdfast::sentinel::proxy {
 class PrimaryWatch final : private net::RespLink::Handler {
  public:
   using Noticed = std::function<void(const link::RunningNotice&)>;
-  // The address in `options` is ignored.
-  PrimaryWatch(boost::asio::io_context& io, net::RespLink::Options options, Noticed noticed)
-      : io_(io), options_(std::move(options)), noticed_(std::move(noticed)) {}
+  // The address in `options` is ignored. `broken` is called when the connection ends other than by close().
+  PrimaryWatch(boost::asio::io_context& io, net::RespLink::Options options, Noticed noticed,
+               std::function<void()> broken)
+      : io_(io), options_(std::move(options)), noticed_(std::move(noticed)), broken_(std::move(broken)) {}
   ~PrimaryWatch() override { close(); }
 
   // Connects, unless it is connected or the primary does not know the command.
@@ -28,12 +29,13 @@ class PrimaryWatch final : private net::RespLink::Handler {
 
  private:
   void on_link_up(net::RespLink& /*link*/, const std::string& /*local_address*/) override {}
-  void on_link_down(net::RespLink& /*link*/, const Error& /*error*/) override { close(); }
+  void on_link_down(net::RespLink& /*link*/, const Error& /*error*/) override;
   void on_link_push(net::RespLink& /*link*/, const resp::Reply& message) override;
 
   boost::asio::io_context& io_;
   net::RespLink::Options options_;
   const Noticed noticed_;
+  const std::function<void()> broken_;
   std::shared_ptr<net::RespLink> connection_;
   bool unsupported_ = false;
 };

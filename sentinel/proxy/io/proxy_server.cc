@@ -278,6 +278,7 @@ void ProxyServer::primary_changed() {
   log::notice("{}", text);
   if (std::exchange(facts_.primary, primary)) add_event(text);
   told_of_relay_ = partitioned_ = false;
+  notices_lost(Loss::replaced);
   primary_.set_address(primary);
   next_watcher_ = now_;
   for (const auto& [id, client] : clients_) {
@@ -310,6 +311,7 @@ void ProxyServer::replace_silent_links() {
 }
 
 void ProxyServer::take_notice(const link::RunningNotice& notice) {
+  running_ = notice;
   if (!is_evidence(notice, sentinels_.down_after())) return;
   const bool known = last_notice_.tag == notice.tag && last_notice_.position == notice.position &&
                      last_notice_.crashed == notice.crashed && !last_notice_.ended;
@@ -329,6 +331,21 @@ void ProxyServer::name_request(const link::RunningNotice& notice) {
         notice.crashed ? "has crashed while executing" : fmt::format("has spent {} ms on", notice.duration.count()),
         client->origin());
   }
+}
+
+void ProxyServer::notices_lost(Loss loss) {
+  const link::RunningNotice last = std::exchange(running_, {});
+  const auto fatal = fatal_request(last, loss);
+  if (!fatal) return;
+  const bool is_named = is_evidence(last, sentinels_.down_after());  // by take_notice()
+  for (const auto& [id, client] : clients_) {
+    if (is_named || client->core.read_only() || !client->core.take_fatal_request(*fatal)) continue;
+    client->core.report_suspect(*fatal, quarantine_);
+    log::warning(
+        "The primary was lost while executing a request from {}{}. Its successor will not execute that request.",
+        client->origin(), fatal->grew ? ", and its memory was growing" : "");
+  }
+  quarantine_.take_notice(*fatal, sentinels_.busy_tolerance(), clock_.now());
 }
 
 // --- Time limits and reports.

@@ -77,6 +77,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   void replace_silent_links();
   void take_notice(const link::RunningNotice& notice) override;
   void name_request(const link::RunningNotice& notice);
+  void notices_lost(Loss loss) override;
 
   void stop_if_drained();
   void sweep();
@@ -96,6 +97,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   Upstream primary_;
   ReadRouter reads_;
   link::RunningNotice last_notice_;  // that was evidence
+  link::RunningNotice running_;      // the last notice of any kind; the node repeats it for a process that takes over
   Quarantine quarantine_;
   Interruptions interruptions_;
 

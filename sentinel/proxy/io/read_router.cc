@@ -130,6 +130,8 @@ void ReadRouter::place(Client& client, Reader& reader, Instant now) {
     if (!survived) return void(unplaced_.insert(client.id));
     reader.lost_at.reset();
     if (!*survived) {
+      if (const auto failed = targets_.find(*reader.node); failed != targets_.end())
+        notices_lost(failed->second, Loss::replaced);
       client.core.node_failed();
       slow_reads_.abandoned(client.core.tag());
       assign(reader, std::nullopt, now);
@@ -237,6 +239,20 @@ void ReadRouter::take_notice(Target& target, const link::RunningNotice& notice) 
   slow_reads_.take_notice(notice, sentinels_.busy_tolerance(), now);
   if (!notice.crashed && !explains_failover(notice, sentinels_.busy_tolerance()))
     chooser_.runs_slow_read(target.address, now);
+  update_quarantine(now);
+}
+
+void ReadRouter::notices_lost(Target& target, Loss loss) {
+  const auto fatal = fatal_request(target.notice, loss);
+  if (!fatal) return;
+  target.notice.ended = true;
+  Client* client = target.noticed_client == 0 ? nullptr : context_.owner.find(target.noticed_client);
+  if (client != nullptr && client->core.take_fatal_request(*fatal)) {
+    log::warning("The node {}:{} was lost while executing a read from {}. No other node will execute that read.",
+                 target.address.host, target.address.port, client->origin());
+  }
+  const Instant now = context_.clock.now();
+  slow_reads_.take_notice(*fatal, sentinels_.busy_tolerance(), now);
   update_quarantine(now);
 }
 

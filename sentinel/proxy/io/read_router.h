@@ -46,6 +46,7 @@ class ReadRouter final : public Route {
     Client* find(uint64_t id) override { return router.context_.owner.find(id); }
     void connect_ended(Client& client) override;
     void take_notice(const link::RunningNotice& notice) override { router.take_notice(*this, notice); }
+    void notices_lost(Loss loss) override { router.notices_lost(*this, loss); }
 
     ReadRouter& router;
     const Endpoint address;
@@ -74,6 +75,7 @@ class ReadRouter final : public Route {
   void move_clients(Instant now);
   void detach(Client& client, Reader& reader, Instant now);
   void take_notice(Target& target, const link::RunningNotice& notice);
+  void notices_lost(Target& target, Loss loss);
   void update_quarantine(Instant now);
 
   const Upstream::Context context_;

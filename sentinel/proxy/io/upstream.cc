@@ -18,14 +18,16 @@ constexpr Seconds kConnectTimeout{2};
 
 Upstream::Upstream(const Context& context)
     : context_(context),
-      watch_(context.io,
-             {.address = {},
-              .source_address = context.options.bind_source_addr,
-              .connect_timeout = kConnectTimeout,
-              .keepalive_seconds = LinkSilence::kKeepaliveSeconds,
-              .encryption = context.encryption,
-              .limits = {.max_bulk = 1024, .max_items = 64}},
-             [this](const link::RunningNotice& notice) { context_.owner.take_notice(notice); }),
+      watch_(
+          context.io,
+          {.address = {},
+           .source_address = context.options.bind_source_addr,
+           .connect_timeout = kConnectTimeout,
+           .keepalive_seconds = LinkSilence::kKeepaliveSeconds,
+           .encryption = context.encryption,
+           .limits = {.max_bulk = 1024, .max_items = 64}},
+          [this](const link::RunningNotice& notice) { context_.owner.take_notice(notice); },
+          [this] { context_.owner.notices_lost(Loss::process_ended); }),
       room_(context.clock.now(), context.encryption != nullptr),
       admit_timer_(context.io) {}
 

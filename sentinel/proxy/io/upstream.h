@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "common/net/timer.h"
+#include "sentinel/proxy/core/blame.h"
 #include "sentinel/proxy/core/waiting_room.h"
 #include "sentinel/proxy/io/client.h"
 #include "sentinel/proxy/io/primary_watch.h"
@@ -23,6 +24,7 @@ class Upstream final : public Route {
     virtual Client* find(uint64_t id) = 0;
     virtual void connect_ended(Client& client) = 0;  // with or without a connection
     virtual void take_notice(const link::RunningNotice& notice) = 0;
+    virtual void notices_lost(Loss loss) = 0;
 
    protected:
     ~Owner() = default;

@@ -7,7 +7,7 @@ import socket
 import threading
 import urllib.request
 
-from harness import HOLDFAST, SLOW, Server, free_port, patience
+from harness import HOLDFAST, SLOW, Server, free_port, patience, poll
 
 
 def start_proxy(space, group, conf="", name="proxy", port=None, password=None, wait=True, program=None, **popen):
@@ -204,3 +204,19 @@ class LinkCutter(ThreadedServer):
                             key.data.sendall(data)
             finally:
                 self._open.discard(connection)
+
+
+def watch(node) -> socket.socket:
+    """Returns a connection that gets each of the node's notices after the proxies that are already watching."""
+    before = node.info("clients")["proxy_watchers"]
+    notices = socket.create_connection(("127.0.0.1", node.port), timeout=patience(30))
+    notices.sendall(b"PROXY WATCH\r\n")
+    poll(lambda: node.info("clients")["proxy_watchers"] > before, 30, "the node has another watcher")
+    return notices
+
+
+def wait_notice(notices: socket.socket, word: bytes) -> None:
+    received = b""
+    while word not in received:
+        received += (more := notices.recv(4096))
+        assert more, "the node has closed the connection"

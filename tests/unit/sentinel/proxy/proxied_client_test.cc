@@ -181,6 +181,25 @@ TEST(Blame, OnlyACrashOrALongRequestIsEvidence) {
   EXPECT_TRUE(is_evidence({.crashed = true}, Seconds(30)));
 }
 
+TEST(Blame, ABriefRequestIsFatalIfTheProcessEndedOrWasGrowing) {
+  const link::RunningNotice slow{.tag = 7, .duration = Millis(40)}, growing{.tag = 7, .grew = true};
+  EXPECT_EQ(fatal_request(slow, Loss::process_ended), slow);
+  EXPECT_FALSE(fatal_request(slow, Loss::replaced));
+  EXPECT_EQ(fatal_request(growing, Loss::replaced), growing);
+  EXPECT_TRUE(fatal_request(growing, Loss::process_ended).value_or(growing).crashed);
+  EXPECT_FALSE(fatal_request({.tag = 7, .ended = true, .grew = true}, Loss::process_ended));
+  EXPECT_FALSE(fatal_request({}, Loss::process_ended));
+}
+
+TEST_F(Proxied, APipelineThatFillsTheMemoryOfTwoPrimariesIsNotSentToAThird) {
+  link(false, 'a', 7);
+  send("KEYS a\r\nKEYS b\r\nKEYS c\r\n");
+  EXPECT_TRUE(client.take_fatal_request({7, 0}));
+  EXPECT_TRUE(resume('b').contains("PROXY REJECT 0\r\n"));
+  EXPECT_TRUE(client.take_fatal_request({9, 8}));
+  EXPECT_TRUE(resume('c').contains("PROXY SUSPECT 24\r\n"));
+}
+
 TEST_F(Proxied, OnlyANodeThatSendsATagGetsTheBusyPatience) {
   link(false);
   EXPECT_FALSE(client.set_busy_patience(Seconds(70)));
