@@ -33,6 +33,7 @@
 #include "common/fs/name_lock.h"
 #include "common/log/log.h"
 #include "common/net/socket.h"
+#include "common/process/helper_thread.h"
 #include "common/process/memory_test.h"
 #include "common/process/process.h"
 #include "common/process/system_check.h"
@@ -46,6 +47,7 @@
 #include "sentinel/options/sentinel_options.h"
 #include "sentinel/proxy/io/proxy_program.h"
 #include "sentinel/start/start_up.h"
+#include "sentinel/state/joined_store.h"
 #include "sentinel/state/overruled_lines.h"
 #include "sentinel/state/sentinel_lines.h"
 #include "sentinel/state/state_dir_store.h"
@@ -240,24 +242,44 @@ SentinelServer::Options server_options(const Configuration& configuration, const
 // The store of a running sentinel.
 struct Storage {
   std::unique_ptr<NameLock> lock;  // two sentinels with one state-dir would have one ID
-  std::unique_ptr<JournaledStore> store;
+  std::string path;                // after which the sentinel's other files are named
+  std::unique_ptr<StateStore> store;
 };
 
-// Completes `configuration.state` with what earlier processes have saved. The config file's journal also counts with
-// state-dir, because the previous process may have run without that option.
+void run_in_parallel(const JoinedStore::Task& first, const JoinedStore::Task& second) {
+  auto thread = process::start_thread(second);
+  first();
+  thread ? thread->join() : second();
+}
+
+// Completes `configuration.state` with what earlier processes have saved. The config file's journal and the promise
+// file also count with state-dir, because the previous process may have run without that option.
 Result<Storage> open_storage(Configuration& configuration, const std::string& config_file, FileSystem& fs) {
   auto in_config = std::make_unique<ConfigFileStore>(fs, config_file);
   in_config->know_lines_elsewhere(lines_elsewhere(configuration.options, "sentinel"));
   in_config->keep_edits(configuration.sources, configuration.registry, configuration.options.group_name);
+  const bool joined = !config_file.empty() && !configuration.options.group_name.empty();
+  if (joined) in_config->sign_journal();
   Result<PersistentState> state = std::move(configuration.state);
   if (!config_file.empty()) state = in_config->recover(std::move(*state));
   if (!state) return std::unexpected(state.error());
   configuration.state = *state;
   const std::string directory = config::state_directory(configuration.options);
-  if (directory.empty()) return Storage{nullptr, std::move(in_config)};
+  if (directory.empty() && !joined) return Storage{nullptr, config_file, std::move(in_config)};
 
-  auto store =
-      std::make_unique<StateDirStore>(fs, directory, [](const std::string& text) { log::warning("{}", text); });
+  const auto warn = [](const std::string& text) { log::warning("{}", text); };
+  std::unique_ptr<JoinedStore> with_promises;
+  if (joined) {
+    with_promises = std::make_unique<JoinedStore>(
+        fs, std::move(in_config),
+        JoinedStore::Options{configuration.options.dir, configuration.options.group_name, warn, run_in_parallel});
+  }
+  if (directory.empty()) {
+    configuration.state = with_promises->open(std::move(*state));
+    return Storage{nullptr, config_file, std::move(with_promises)};
+  }
+
+  auto store = std::make_unique<StateDirStore>(fs, directory, warn);
   auto lock =
       NameLock::take(store->path(), fmt::format("the sentinel on port {}", configuration.options.announced_port()));
   if (!lock && lock.error().code == NameLock::kTaken) {
@@ -267,6 +289,7 @@ Result<Storage> open_storage(Configuration& configuration, const std::string& co
   if (!state) return std::unexpected(state.error());
   configuration.state = std::move(*state);
   if (!store->found()) {
+    if (joined) configuration.state = with_promises->open(std::move(configuration.state));
     if (auto saved = store->save(configuration.state); !saved)
       return fail("can't save the state: {}", saved.error().text);
     for (const char* suffix : {".data", ".failovers"}) {
@@ -275,7 +298,10 @@ Result<Storage> open_storage(Configuration& configuration, const std::string& co
         (void)atomic_replace(fs, store->path() + suffix, *text);
     }
   }
-  return Storage{lock ? std::move(*lock) : nullptr, std::move(store)};
+  if (const Result<> discarded = joined ? with_promises->discard() : Result<>(); !discarded)
+    return fail("can't remove {}: {}", with_promises->promise_path(), discarded.error().text);
+  std::string path = store->path();
+  return Storage{lock ? std::move(*lock) : nullptr, std::move(path), std::move(store)};
 }
 
 // The first signal ends the process in order, a second one at once.
@@ -310,7 +336,7 @@ int run(Configuration& configuration, const config::CommandLine& line) {
   tls::Service encryption(io);
   auto settings = server_options(configuration, line.config_file, clock,
                                  &encryption);  // makes room for descriptors, so it comes first
-  settings.state_path = storage->store->path();
+  settings.state_path = storage->path;
   if (options.uses_tls()) {
     if (auto used = encryption.use(options.tls); !used) return refuse(used.error().text);
     settings.certificate_validity = [&encryption] { return encryption.certificate_validity(); };

@@ -18,6 +18,12 @@ namespace {
 
 constexpr uint64_t kReserve = 64 * 1024;  // some hundred votes
 
+// Readers skip this record, because no sentinel has its ID.
+std::string journal_signature() {
+  return text_of_record(
+      {.run_id = RunId::parse(std::string(40, 'f')).value_or(RunId()), .current_epoch = {}, .entries = {}});
+}
+
 // The words after "sentinel" of each such line of a file, and the lines' numbers.
 struct FileLines {
   std::vector<LineWords> words;
@@ -72,6 +78,8 @@ bool overruled_by(std::span<const config::Directive> elsewhere, std::string_view
 
 JournaledStore::JournaledStore(FileSystem& fs, std::string path) : fs_(fs), path_(std::move(path)) {}
 
+void JournaledStore::sign_journal() { signature_ = journal_signature(); }
+
 Result<PersistentState> JournaledStore::recover(PersistentState in_file) {
   normalize(in_file);
   file_ = last_ = std::move(in_file);
@@ -80,7 +88,8 @@ Result<PersistentState> JournaledStore::recover(PersistentState in_file) {
   if (fs_.exists(path)) {
     const auto text = read_whole_file(fs_, path);
     if (!text) return fail("can't read the votes journal '{}': {}", path, text.error().text);
-    journal_holds_ = !text->empty();
+    found_signature_ = text->starts_with(journal_signature());
+    journal_holds_ = !text->empty() && *text != signature_;
     const std::vector<JournalRecord> records = read_journal(*text);
     last_ = with_records(file_, records);
     // For a file that takes nothing yet. Behind a damaged record nothing would be read.
@@ -146,7 +155,7 @@ Result<> JournaledStore::settle() {
 }
 
 void JournaledStore::close() {
-  if (journal_holds_) return;
+  if (journal_holds_ || !signature_.empty()) return;
   journal_.reset();
   if (fs_.exists(journal_path(path_))) (void)fs_.remove(journal_path(path_));
 }
@@ -165,20 +174,22 @@ Result<> JournaledStore::append(const JournalRecord& record) {
 // left is not to be trusted, even emptied. Without a journal each save rewrites the file.
 void JournaledStore::start_journal() {
   if (!known_ || (journal_ != nullptr && !journal_holds_ && !in_place_ && !inherited_)) return;
-  if (journal_ != nullptr && !in_place_ && !inherited_ && journal_->truncate(0)) {
+  if (journal_ != nullptr && !in_place_ && !inherited_ && journal_->truncate(signature_.size())) {
     journal_->reserve(kReserve);
     journal_holds_ = false;
     return;
   }
   journal_.reset();
   const std::string path = journal_path(path_);
-  const bool removed = !fs_.exists(path) || fs_.remove(path);
   journal_holds_ = inherited_ = false;
-  if (in_place_ || !removed) return;
+  // A file that is written in place has no use for a journal, except for its signature.
+  if (in_place_ && !signature_.empty() && read_whole_file(fs_, path).value_or("") == signature_) return;
+  const bool removed = !fs_.exists(path) || fs_.remove(path);
+  if ((in_place_ && signature_.empty()) || !removed) return;
   auto file = fs_.open(path, FileSystem::Mode::create);
-  if (!file) return;
+  if (!file || (!signature_.empty() && !(*file)->append(signature_))) return;
   (*file)->reserve(kReserve);
-  if ((*file)->sync() && fs_.sync_directory(directory_of(path))) journal_ = std::move(*file);
+  if ((*file)->sync() && fs_.sync_directory(directory_of(path)) && !in_place_) journal_ = std::move(*file);
 }
 
 Result<> JournaledStore::rewrite(const PersistentState& state) {

@@ -69,6 +69,12 @@ class JournaledStore : public StateStore {
 
   static std::string journal_path(const std::string& path) { return path + ".journal"; }
   const std::string& path() const { return path_; }
+  const PersistentState& saved() const { return last_; }  // in the file and its journal
+
+  // Begins every journal with a record that changes nothing, and leaves it in place at close(). Any store without this
+  // call, and any earlier release, drops that record when it starts. Call it before recover().
+  void sign_journal();
+  bool found_signature() const { return found_signature_; }  // in recover()
 
  protected:
   FileSystem& files() const { return fs_; }
@@ -91,6 +97,8 @@ class JournaledStore : public StateStore {
 
   FileSystem& fs_;
   const std::string path_;
+  std::string signature_;
+  bool found_signature_ = false;
   bool known_ = false;              // file_ and last_ are true
   PersistentState file_, last_;     // what the file says; with the journal's records. Normal
   std::unique_ptr<File> journal_;   // null: not started, or it failed; the file is rewritten instead

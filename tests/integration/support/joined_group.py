@@ -60,14 +60,17 @@ class Member:
     def running(self):
         return any(server and server.running() for server in (self.node, self.sentinel))
 
-    def start(self, roles=("node", "sentinel")):
+    def start(self, roles=("node", "sentinel"), program=None):
         if self.group.dns and not self.running():
             self.host = next(self.group.addresses)
         for role in roles:
             conf = self.volume / f"{role}.conf"
             if self.group.regenerate or not conf.exists():
                 conf.write_text(self.group.conf(role))
-            argv = [self.group.space.binary(role), conf, "--port", self.ports[role], "--dir", self.volume]
+                if role == "sentinel":  # It starts without its promises, as in a container that has no volume.
+                    for path in self.volume.glob("*.promises"):
+                        path.unlink()
+            argv = [program or self.group.space.binary(role), conf, "--port", self.ports[role], "--dir", self.volume]
             argv += ["--bind", self.host, "--bind-source-addr", self.host]
             if self.group.http_ports:
                 argv += ["--http-bind", self.host, "--http-port", self.group.http_ports[role]]
