@@ -34,6 +34,7 @@ def test_a_group_fails_over_after_new_config_files_while_a_member_is_down(space:
         before = identity(member)
         restart(member, group.conf("sentinel") + more)
         assert identity(member) == before
+    assert group.wait_primary() is primary
     primary.node.kill()
     poll(lambda: replica.node.cli("INCR", "key") == "2\n", 30, "the replica has taken over", 0.1)
 

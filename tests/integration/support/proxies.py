@@ -216,7 +216,5 @@ def watch(node) -> socket.socket:
 
 
 def wait_notice(notices: socket.socket, word: bytes) -> None:
-    received = b""
-    while word not in received:
-        received += (more := notices.recv(4096))
-        assert more, "the node has closed the connection"
+    received = bytearray()
+    poll(lambda: received.extend(notices.recv(4096)) or word in received, 30, f"a notice contains {word!r}")
