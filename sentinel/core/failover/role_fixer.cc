@@ -8,6 +8,7 @@
 #include "sentinel/core/observation/hearsay.h"
 #include "sentinel/core/observation/node_observer.h"
 #include "sentinel/core/peers/configuration_survey.h"
+#include "sentinel/core/rules/adapter.h"
 
 namespace holdfast::sentinel {
 
@@ -17,10 +18,18 @@ constexpr Millis kAskAgain{500};  // peers that did not confirm our configuratio
 constexpr int kMaxDoublings = 3;
 constexpr Millis kLeaderGoesFirst{1000};  // strict mode: who has led the failover gives the orders
 
+// Returns whether an operator has sent a replica REPLICAOF NO ONE: this process has followed the present primary, and has
+// no group ID from a sentinel's promotion. No client was sent there, and the operator needs time to reset the sentinels.
+bool is_detached(const MonitoredPrimary& p, const Node& node) {
+  const Instant since = p.predecessor ? p.predecessor->replaced_at : p.group.watched_since;
+  return !p.joined && node.run_id && !group_id_of(node.info) && node.in_step_until > since &&
+         node.other_process_at != node.role_reported_since;
+}
+
 // Returns whether waiting is costly. A second primary accepts writes. And when the primary of a joined group returns at
 // a new address, its writes have no copy until the replicas have been told.
 bool is_urgent(const MonitoredPrimary& p, const Node& node) {
-  return node.role_reported == Role::primary || (p.joined && !node.info.link_up);
+  return (node.role_reported == Role::primary && !is_detached(p, node)) || (p.joined && !node.info.link_up);
 }
 
 // Such a primary counts as down, but stays until a node with a working disk has followed it and become a voter.
@@ -60,7 +69,7 @@ void RoleFixer::fix(Step& step, MonitoredPrimary& p) {
     const bool urgent = is_urgent(p, replica);
     const bool answered = urgent && p.node->info_at >= since && ConfigurationSurvey::is_newest_by_answers(p, since);
     if (urgent && !answered && step.due(p.configurations_asked + kAskAgain)) ConfigurationSurvey::want(step, p);
-    const bool confirmed = answered || (as_primary && step.due(since + step.timings.publish_period) &&
+    const bool confirmed = answered || (as_primary && urgent && step.due(since + step.timings.publish_period) &&
                                         ConfigurationSurvey::is_newest_by_hellos(step, p, since));
     if ((!waited && !confirmed) || !step.due(p.candidacy->next_attempt_at) || !step.due(change.next_order)) continue;
     orders_.follow_primary(step, p, replica);

@@ -126,6 +126,20 @@ TEST_F(ReturningPrimary, IsToldAtOnceWhereAMajorityConfirms) {
   EXPECT_TRUE(told_within(300ms));
 }
 
+// An operator has sent REPLICAOF NO ONE, and is about to reset the sentinels.
+TEST_F(ReturningPrimary, ADetachedReplicaIsLeftAloneAsLongAsRedisWouldLeaveIt) {
+  harness->server(kReplica1).run_id = id('1').str();
+  comes_back(3);
+  EXPECT_FALSE(told_within(7900ms));
+  EXPECT_TRUE(told_within(1s));
+}
+
+TEST_F(ReturningPrimary, ANewProcessIsNotADetachedReplica) {
+  harness->server(kReplica1).run_id = id('1').str();
+  comes_back(3, [&] { harness->server(kReplica1).run_id = id('2').str(); });
+  EXPECT_TRUE(told_within(300ms));
+}
+
 // redis-server ends with an error when a write reaches it as a replica then.
 TEST_F(ReturningPrimary, IsLeftAloneWhileItsDiskFails) {
   comes_back(3, [&] { harness->server(kReplica1).ping = Reply::error("MISCONF Errors writing to the AOF file"); });
