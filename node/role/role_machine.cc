@@ -15,6 +15,12 @@ constexpr std::string_view kSentinelsDecide =
     "ERR In strict mode the sentinels decide about this node's role: use SENTINEL FAILOVER";
 constexpr Seconds kReconnecting{3};  // after a promotion, replicas and sentinels need a moment to connect
 
+// Returns whether this replica's last handshake has shown that its group runs without strict mode.
+bool has_plain_source(const Membership& membership) {
+  const std::optional<Upstream>& upstream = membership.source().upstream;
+  return membership.supervised() && upstream && upstream->kind == Upstream::Kind::other;
+}
+
 }  // namespace
 
 std::string_view name_of(RoleState state) {
@@ -75,7 +81,9 @@ Result<> RoleMachine::transition(const Change& change) {
       if (!loaded_) env_.stream.forget_history();
       break;
     case RoleState::primary:
-      if (strict_.on()) unconfirmed_ = !ordered;  // only the sentinels' promotion begins an epoch
+      // Only the sentinels' promotion begins an epoch, and the first one needs all of them. The successor of a plain
+      // primary serves until then as that primary did, or the loss of one host would stop the group.
+      if (strict_.on()) unconfirmed_ = !ordered && !(is_replica() && has_plain_source(membership_));
       if (!ordered) strict_.await_confirmation();
       // After a restart or an aborted handover, what the node knows of its own last branch still applies.
       if (!ordered && !recovering() && change.cause != RoleCause::handover) site_.end_branch(false);

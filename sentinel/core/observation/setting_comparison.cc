@@ -29,6 +29,11 @@ void note_skipped_modules(Node& replica, const Node& primary) {
 
 std::vector<SettingDifference> differences_of(const Node& replica, const Node& primary) {
   std::vector<SettingDifference> found = differences_between(replica.info.settings, primary.info.settings);
+  const auto strict_mode = [](const Node& node) { return node.info.strict ? "yes" : "no"; };
+  const bool both_have_option = replica.info.settings.version && primary.info.settings.version;
+  if (both_have_option && replica.info.strict.has_value() != primary.info.strict.has_value()) {
+    found.push_back({"strict-mode", strict_mode(replica), strict_mode(primary)});
+  }
   if (replica.skipped_modules && !missing_modules(replica.info.settings, primary.info.settings)) {
     found.push_back(*replica.skipped_modules);
   }

@@ -314,6 +314,26 @@ TEST_F(RoleMachineTest, AStrictReplicaThatAnOperatorPromotesIsUnconfirmedUntilTh
   }
 }
 
+TEST_F(RoleMachineTest, AStrictReplicaOfAPlainPrimaryServesAfterAPlainFailover) {
+  config_.strict = true;
+  leave_state({.group = id_of('6'), .name = "group"});
+  start_as_replica();
+  ASSERT_TRUE(role_.source_judge().accepts({.upstream = Upstream{Upstream::Kind::other}}));
+  ASSERT_TRUE(role_.replicaof_no_one());
+  EXPECT_EQ(role_.state(), RoleState::primary);
+  EXPECT_TRUE(write_status().accepted());
+  EXPECT_THAT(role_.info(), HasSubstr("strict_state:starting\r\n")) << "so that the sentinels begin strict mode";
+}
+
+TEST_F(RoleMachineTest, AStrictReplicaOfAStrictPrimaryWaitsForTheFirstRecord) {
+  config_.strict = true;
+  leave_state({.group = id_of('6'), .name = "group"});
+  start_as_replica();
+  ASSERT_TRUE(role_.source_judge().accepts({.upstream = Upstream{Upstream::Kind::primary}}));
+  ASSERT_TRUE(role_.replicaof_no_one());
+  EXPECT_EQ(role_.state(), RoleState::unconfirmed);
+}
+
 TEST_F(RoleMachineTest, AStrictNodeThatRestartsWithoutReplicaofContinuesTheHistoryInItsFiles) {
   config_.strict = true;
   start_after_crash();

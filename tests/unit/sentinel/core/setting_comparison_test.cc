@@ -76,6 +76,16 @@ TEST(SettingComparison, AReplicaThatHasSkippedWritesIsReportedUntilItRestarts) {
   EXPECT_TRUE(group.noticed("-config-differs"));
 }
 
+TEST(SettingComparison, StrictModeIsComparedBetweenHoldfastNodes) {
+  const std::string plain = "holdfast_version:1\r\n", strict = plain + "strict_state:following\r\n";
+  ComparedGroup group;
+  group.server(kPrimary).more = group.server(kReplica2).more = plain;
+  group.server(kReplica1).more = strict;
+  group.run_for(100s);
+  ASSERT_EQ(group.times_noticed("+config-differs"), 1U);
+  EXPECT_TRUE(group.notices[group.index_of("+config-differs")].contains(R"(strict-mode ("yes" instead of "no"))"));
+}
+
 TEST(SettingComparison, RollingChangesAreNotReported) {
   ComparedGroup group;
   for (const int bytes : {200, 300, 400}) {
