@@ -13,6 +13,8 @@
 #include "common/base/version.h"
 #include "common/config/exit_code.h"
 #include "common/handlers/renamed_commands.h"
+#include "common/hello/hello.h"
+#include "common/hello/node_notice.h"
 #include "common/log/log.h"
 #include "common/memory/teardown.h"
 #include "common/process/cpu_limit.h"
@@ -27,6 +29,7 @@
 #include "node/engine/blocking.h"
 #include "node/engine/commit_gate.h"
 #include "node/engine/statistics.h"
+#include "node/io/persistence/counted_source.h"
 #include "node/io/persistence/state_adoption.h"
 #include "node/io/process/settings.h"
 #include "node/options/site_rows.h"
@@ -42,6 +45,14 @@ constexpr double kTidyingShare = 0.05;  // of the executor's time, for the track
 RunId new_run_id() {
   SeededRandom random(system_random());
   return RunId::random(random);
+}
+
+// Returns whether there was a sentinel to notify.
+bool report_last_write(Node& node, RoleMachine& role, std::string_view notice) {
+  if (role.is_replica() || role.watching_sentinels().empty()) return false;
+  node.server().pubsub.publish(kHelloChannel,
+                               fmt::format("{}{} {}", notice, total_keys(node.keys()), text_of(role.identity())));
+  return true;
 }
 
 }  // namespace
@@ -91,8 +102,12 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
   if (cluster_ != nullptr) cluster_->attach(node_);
   config_.attach(node_, replication_.state_writer());
   persistence_.attach(node_, snapshots_);
-  persistence_.restorer().attach([this] { replication_.role().restore_saved(); },
-                                 [this] { return replication_.role().strict().restore_committed(); });
+  persistence_.restorer().attach(
+      [this] {
+        replication_.role().restore_saved();
+        report_last_write(node_, replication_.role(), kRestoredNotice);
+      },
+      [this] { return replication_.role().strict().restore_committed(); });
   server_.on_turn_end([this] { end_turn(); });
   process_.attach(node_, persistence_, replication_.role());
   replication_host_.attach(node_, persistence_, snapshots_);
@@ -248,6 +263,10 @@ Result<> NodeServer::serve() {
   start_ticking();
   waits_.start();
   io_.run();
+  if (persistence_.finished_whole() && report_last_write(node_, replication_.role(), kStoppedNotice)) {
+    server_.shed_output(
+        SIZE_MAX);  // No turn follows that would send the notice. Without a limit, this drops no client.
+  }
   config_.finish_postponed_rewrite();
   if (cluster_ != nullptr) cluster_->close();
   if (persistence_.finished_whole()) replication_.role().shut_down(persistence_.all_on_disk());

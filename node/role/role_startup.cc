@@ -161,6 +161,7 @@ void RoleMachine::data_replaced() {
 }
 
 void RoleMachine::restore_saved() {
+  promoted_at_ = env_.clock.now();  // As after a promotion, a shutdown must give the replicas time to reconnect.
   membership_.set_restoring(false);
   membership_.save(true);
 }

@@ -353,6 +353,10 @@ void Machine::hello_on_link(Step& step, LinkId id, std::string_view text) {
   if (!owner) return;
   owner->link->last_activity = step.now;
   MonitoredPrimary* p = step.primaries.with_id(owner->primary);
+  if (text.starts_with(kRestoredNotice) || text.starts_with(kStoppedNotice)) {
+    if (p != nullptr && owner->node == p->node.get()) NodeObserver::on_last_write(step, *p, text);
+    return;
+  }
   if (p != nullptr && !NodeObserver::speaks_for_group(*p, *owner->node)) return;
   if (const auto asked = parse_resignation(text)) {
     if (asked == step.setup.run_id && p != nullptr && owner->node == p->node.get()) {

@@ -48,7 +48,9 @@ void OperatorOrders::recall(Step& step, const KnownData& known) {
   p->group.is_cache = known.is_cache;
   if (known.group_id && p->node_at(step.known(known.group_primary)) != nullptr) p->group.id = known.group_id;
   for (const KnownData::InStep& each : known.in_step) {
-    const auto replica = p->replicas.find(step.known(each.replica));
+    const Endpoint address = step.known(each.replica);
+    if (each.replica == known.group_primary && address == p->node->address) p->tenure.stopped_at = each.until;
+    const auto replica = p->replicas.find(address);
     if (replica == p->replicas.end()) continue;
     replica->second->in_step_until = each.until;
     replica->second->had_our_data = true;

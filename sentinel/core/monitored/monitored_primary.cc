@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "sentinel/core/monitored/group_state.h"
@@ -34,6 +35,13 @@ const Node* survivor_beside(const MonitoredPrimary& p, const Node& node) {
     if (has_data || !other->info_at) return other.get();
   }
   return p.node->info_at ? nullptr : p.node.get();
+}
+
+// Returns whether the primary has replaced the replica's whole dataset, as by a restore. That is not replication lag.
+bool is_superseded(const NodeInfo& replica, const NodeInfo& primary) {
+  const std::vector<Branch> branches = history_of(primary).branches;
+  const auto own = std::ranges::find(branches, branch_of(replica), &Branch::id);
+  return own != branches.end() && std::any_of(std::next(own), branches.end(), std::mem_fn(&Branch::supersedes));
 }
 
 }  // namespace
@@ -274,10 +282,10 @@ std::optional<Lack> MonitoredPrimary::lack_of(const Node& replica, const Timings
     return Lack{.bytes = {}, .keys = replica.info.keys, .newest_keys = survivor->info.keys, .has_none = true};
   }
   if (auto lack = lack_by_marks(replica, timings)) return lack;
-  // This sentinel has never seen the primary serve, and the replica has not reached it since its own start.
+  // This sentinel has seen the primary neither serve nor stop, and the replica has not reached it since its own start.
   const NodeInfo& info = replica.info;
   const bool is_member = group.id && (joined || group_id_of(info) == group.id);
-  const bool unobserved = !served_at && !node->info_at && !group.is_cache && is_member;
+  const bool unobserved = !served_at && !node->info_at && !tenure.stopped_at && !group.is_cache && is_member;
   if (!unobserved || info.link_up || info.link_down_for) return std::nullopt;
   return Lack{
       .bytes = {}, .keys = info.keys, .newest_keys = info.keys, .has_none = !group_id_of(info), .unobserved = true};
@@ -292,7 +300,7 @@ std::optional<Lack> MonitoredPrimary::lack_by_marks(const Node& replica, const T
   // serves has had no end, and a replica that has just lost its link would discard what it lacks, such as a restore.
   const bool serves =
       !node->s_down && node->command.up() && is_serving(node->info) && tenure.standing == Standing::trusted;
-  if (!serves && was_linked_to_the_end(replica, timings) &&
+  if (!serves && was_linked_to_the_end(replica, timings) && !is_superseded(replica.info, node->info) &&
       (has == 0 || data.behind_for(has, newest) < timings.info_period)) {
     return std::nullopt;
   }

@@ -50,6 +50,8 @@ struct Tenure {
   bool yielded = false;                  // it has counted as down because a member has more data
   // The newest branch of a primary that was elected or found to have the newest data. Only this is named to replicas.
   RunId branch;
+  // When it reported its last write at a clean shutdown, unless it has replied since. The data marks are then complete.
+  std::optional<Instant> stopped_at{};
 
   bool is_established(Instant now) const { return serving_since && now >= *serving_since + kProbation; }
   bool has_group_data() const { return standing == Standing::trusted || standing == Standing::restarted; }

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/text.h"
+#include "common/hello/node_notice.h"
 #include "sentinel/core/links/pacing.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/observation/affiliation.h"
@@ -60,7 +62,7 @@ void want_info_of_replicas(Step& step, MonitoredPrimary& p) {
 // What a restarted primary writes on top of lost data is not worth waiting for, until a replica has it too.
 bool shows_newest_data(const Step& step, const MonitoredPrimary& p) {
   const NodeInfo& info = p.node->info;
-  if (!is_serving(info) || !p.tenure.has_group_data()) return false;
+  if (!is_serving(info) || !p.tenure.has_group_data() || p.tenure.stopped_at) return false;
   if (p.tenure.standing == Standing::trusted || p.tenure.is_established(step.now)) return true;
   return p.data.reached(info) == p.data.count() || std::ranges::any_of(p.replicas, [&](const auto& entry) {
            return entry.second->info.replication_id == info.replication_id;
@@ -316,6 +318,10 @@ NodeObserver::Info NodeObserver::on_info(Step& step, MonitoredPrimary& p, Node& 
   if (new_process && node.pubsub.connect_started < previous_info_at) connections_.close(step, node.pubsub);
   if (node.info.role) note_role(step, p, node, *node.info.role);
   if (&node == p.node.get()) {
+    if (p.tenure.stopped_at && request.sent > *p.tenure.stopped_at) {
+      p.tenure.stopped_at.reset();
+      step.keep_data(p);
+    }
     if (note_tenure(step, p)) want_info_of_replicas(step, p);
     if (node.belongs_to_other_group) return new_process ? Info::of_new_process : Info::of_same_process;
     if (node.info.role == Role::primary) note_replicas(step, p);
@@ -341,6 +347,25 @@ NodeObserver::Info NodeObserver::on_info(Step& step, MonitoredPrimary& p, Node& 
   if (&node == p.node.get() && node.info.role == Role::primary) p.seen_as_primary = true;
   look_for_primary(step, p);
   return new_process ? Info::of_new_process : Info::of_same_process;
+}
+
+// The command link may already be closed, so the identity has to show that the notice is from the known process.
+void NodeObserver::on_last_write(Step& step, MonitoredPrimary& p, std::string_view notice) {
+  const auto words = split(notice, ' ');
+  if (words.size() < 3) return;
+  const auto keys = parse_uint64(words[1]);
+  const auto identity = parse_identity(notice.substr(words[0].size() + words[1].size() + 2));
+  NodeInfo& info = p.node->info;
+  if (!keys || !identity || identity->history.empty() || !info.member || identity->run != info.member->identity.run)
+    return;
+  info.member->identity.history = identity->history;
+  info.keys = *keys;
+  info.loading = false;
+  if (!shows_newest_data(step, p)) return;
+  p.data.learn(info, step.now);
+  if (notice.starts_with(kStoppedNotice)) p.tenure.stopped_at = step.now;
+  step.keep_data(p);
+  step.touch(p);
 }
 
 // Notes the replicas that the primary lists, and drops those that SENTINEL RESET has kept and it does not have. A dead

@@ -29,6 +29,8 @@ class NodeObserver {
   enum class Info : uint8_t { none, of_same_process, of_new_process };
   // Notes what INFO says. Returns `none` if the reply is not INFO.
   Info on_info(Step& step, MonitoredPrimary& p, Node& node, const PendingRequest& request, const Reply& reply);
+  // Notes the primary's kRestoredNotice or kStoppedNotice.
+  static void on_last_write(Step& step, MonitoredPrimary& p, std::string_view notice);
 
   // Reads the addresses in the node's last INFO. To be called again when names have other addresses.
   static void read_addresses(Step& step, Node& node);

@@ -18,6 +18,14 @@ bool has(const History& history, const DataMark& mark) {
   return history.passes_through(mark.history, static_cast<int64_t>(std::min<uint64_t>(mark.offset, INT64_MAX)));
 }
 
+// Returns the first of the marks that differ from the newest one only in their branch, as after failovers without writes.
+// More nodes have its branch than any later one. An offset of 0 shows nothing, because some servers do not count it.
+const DataMark& origin_of_newest(const std::vector<DataMark>& marks) {
+  size_t i = marks.size() - 1;
+  while (i > 0 && marks[i].same_data && marks[i].offset > 0 && marks[i].offset == marks[i - 1].offset) --i;
+  return marks[i];
+}
+
 }  // namespace
 
 bool NewestData::learn(const NodeInfo& primary, Instant now) {
@@ -39,18 +47,28 @@ bool NewestData::learn(const NodeInfo& primary, Instant now) {
     }
     if (same_history && (idle || (same_place && !writes.changes))) return false;
   }
-  add({.history = history.branch(),
-       .offset = written,
-       .keys = primary.keys,
-       .seen_at = now,
-       .same_data = idle && !marks_.empty()},
-      now);
+  DataMark mark{.history = history.branch(),
+                .offset = written,
+                .keys = primary.keys,
+                .seen_at = now,
+                .same_data = idle && !marks_.empty()};
+  // Writes that are first seen after a failover may be the previous primary's, whose replicas have them without the new branch.
+  if (const RunId origin = history.last_write().id;
+      !mark.same_data && primary.has_whole_history() && origin != mark.history) {
+    add({.history = origin, .offset = written, .keys = primary.keys, .seen_at = now}, now);
+    mark.same_data = true;
+  }
+  add(mark, now);
   return true;
 }
 
 void NewestData::hear(const DataMark& mark, Instant now) {
   if (looked_at_ && mark.seen_at <= *looked_at_) return;
   looked_at_ = mark.seen_at;
+  if (!marks_.empty() && mark.offset > 0) {
+    const DataMark& own = origin_of_newest(marks_);
+    if (own.history == mark.history && own.offset == mark.offset && own.keys == mark.keys) return;
+  }
   add(mark, now);
 }
 
@@ -102,7 +120,8 @@ Lack NewestData::lack(const NodeInfo& node, size_t has, size_t newest) const {
 std::string newest_data_text(const NewestData& data, Instant now) {
   if (data.count() == 0) return "";
   const DataMark& mark = data.marks().back();
-  return fmt::format("{} {} {} {}", mark.history.view(), mark.offset, mark.keys, count_ms(now - mark.seen_at));
+  return fmt::format("{} {} {} {}", origin_of_newest(data.marks()).history.view(), mark.offset, mark.keys,
+                     count_ms(now - mark.seen_at));
 }
 
 std::optional<DataMark> parse_newest_data(std::string_view text, Instant now) {

@@ -468,6 +468,16 @@ TEST_F(RoleMachineTest, AHandoverMaySucceedWithPeersOrJustAfterAPromotion) {
   EXPECT_FALSE(role_.handover_may_succeed()) << "it has no sentinel";
 }
 
+TEST_F(RoleMachineTest, AShutdownWaitsForTheReplicasThatARestoreHasDisconnected) {
+  leave_state({.group = id_of('6'), .name = "group"});
+  start_as_replica();
+  ASSERT_TRUE(role_.promote(RoleCause::command));
+  env_.run_for(Seconds(3));
+  role_.data_replaced();
+  role_.restore_saved();
+  EXPECT_TRUE(role_.handover_may_succeed());
+}
+
 TEST_F(RoleMachineTest, AFencedReplicaReconnectsWhenStrictModeIsTurnedOff) {
   config_.strict = true;
   start_as_replica();

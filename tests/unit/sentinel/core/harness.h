@@ -119,8 +119,10 @@ struct FakeServer {
 
 class Harness {
  public:
-  explicit Harness(PersistentState state, Timings timings = {}, std::string password = {})
+  explicit Harness(PersistentState state, Timings timings = {}, std::string password = {},
+                   std::vector<KnownData> data = {})
       : core({.state = std::move(state),
+              .data = std::move(data),
               .listen_port = 26379,
               .password = std::move(password),
               .seed = 1,
