@@ -179,6 +179,7 @@ Result<> NodeServer::run() {
   }
   if (auto configured = configure_tls(); !configured) return configured;
   if (auto opened = open_cluster(); !opened) return opened;
+  replication_host_.note_aof_before_load(options_, fs_);
   replication_.role().start(options_.replicaof);
   persistence_.seal().attach(replication_.member_file());
   if (auto listening = listen(); !listening) return listening;

@@ -20,6 +20,7 @@
 #include "common/log/notice.h"
 #include "common/quorum/identity.h"
 #include "common/resp/reply.h"
+#include "node/replication/boot_memory.h"
 #include "node/replication/member_state.h"
 #include "node/replication/replication.h"
 #include "node/replication/replication_log.h"
@@ -64,6 +65,12 @@ class RoleHost {
   virtual std::optional<int64_t> durable_replication_offset() const = 0;
   // Returns the offset at which a restart would find that AOF. It can be lower, because the AOF has no markers or messages.
   virtual int64_t recorded_replication_offset() const = 0;
+  // Returns the offset at which a restart finds the AOF once all that it was given is written. It is empty while the AOF
+  // has yet to be given the changes of this turn.
+  virtual std::optional<int64_t> flushed_replication_offset() const { return std::nullopt; }
+  // Returns a time before which the previous process had synced all its writes to the AOF.
+  virtual WallTime loaded_aof_synced_at() const { return {}; }
+  virtual BootMemory* boot_memory() { return nullptr; }
   // Makes the AOF record the replication offset at the end of this turn, even if no command has changed data.
   virtual void record_position() = 0;
   // Makes the AOF sync at the end of this turn, unless appendfsync is `no`, and updates the durable offset.

@@ -45,6 +45,7 @@ void StrictMachine::start_as_new_voter(Role role) {
   promise_.emplace(EpochPromise::Kept{.copy = RunId::random(env_.random)}, role);
   if (!process_) process_ = copy();
   state_file_.replaced();
+  traces_.erase();
 }
 
 void StrictMachine::activate_stream() {
@@ -72,6 +73,7 @@ void StrictMachine::switch_off() {
   }
   leave_epoch();
   (void)state_file_.forget();
+  traces_.erase();
   synced_from_.reset();
   if (std::exchange(syncs_, false)) env_.host.sync_each_write(false);
   promise_.reset();
@@ -93,10 +95,22 @@ void StrictMachine::resume_voter(bool exact, DataOrigin origin) {
     return env_.warning("This node starts as a new voter, because {}. It gets its vote back once it has synced.",
                         kept.error().text);
   }
-  if (!*kept) return;
+  const RunId fresh_id = copy();
+  const auto traced = !*kept && offset ? traces_.take_over(*offset, noted_epoch_, fresh_id) : std::nullopt;
+  if (!*kept && !traced) return;
+  if (traced) state_file_.resume(*traced);
+  const EpochPromise::Kept& promise = traced ? traced->promise : **kept;
+  const bool is_new = promise.copy == fresh_id;
   // A primary may have been replaced meanwhile, and waits for the sentinels.
-  promise_.emplace(**kept, env_.stream.is_replica() ? Role::following : Role::fenced);
-  env_.notice("This node is voter {} again, at position {}.", copy().view(), text_of(position()));
+  promise_.emplace(promise, env_.stream.is_replica() ? Role::following : is_new ? Role::starting : Role::fenced);
+  if (is_new) {
+    env_.warning(
+        "This node starts as a new voter at position {}, because its AOF may be missing the last writes before the "
+        "crash. It gets its vote back once it has synced, or when the group recovers from its data.",
+        text_of(position()));
+  } else {
+    env_.notice("This node is voter {} again, at position {}.", copy().view(), text_of(position()));
+  }
 }
 
 void StrictMachine::begin(bool exact, DataOrigin origin) {
@@ -105,6 +119,7 @@ void StrictMachine::begin(bool exact, DataOrigin origin) {
   if (starts && on()) heard_ = noted_epoch_;
   note_last_epoch();
   if (starts) on() ? resume_voter(exact, origin) : state_file_.discard();
+  if (starts) traces_.begin(on() ? std::optional(copy()) : std::nullopt);
   if (!on()) return;
   if (starts && env_.stream.is_replica()) doubted_until_ = Instant::max();
   if (!env_.stream.is_replica()) {
@@ -116,7 +131,8 @@ void StrictMachine::begin(bool exact, DataOrigin origin) {
 }
 
 void StrictMachine::end() {
-  if (on()) (void)state_file_.keep(promise_->kept(), std::min(env_.stream.written(), env_.stream.offset()));
+  if (!on()) return;
+  if (state_file_.keep(promise_->kept(), std::min(env_.stream.written(), env_.stream.offset()))) traces_.erase_memory();
 }
 
 void StrictMachine::cancel_end() {
@@ -145,7 +161,16 @@ Result<> StrictMachine::give(const EpochPromise& next) {
     if (!optional || !state_file_.forget()) return fail("ERR The promise cannot be saved: {}", saved.error().text);
   }
   promise_ = next;
+  leave_traces();
   return {};
+}
+
+// A voter that syncs each write has its state file instead, and must never lose an acknowledged write.
+void StrictMachine::leave_traces() {
+  if (!started_) return;
+  const bool votes = !env_.stream.is_replica() || env_.config.may_vote;
+  if (!has_record() || !votes || !env_.config.has_log || env_.config.syncs_each_write) return traces_.erase();
+  traces_.update(promise_->kept(), state_file_.marks());
 }
 
 void StrictMachine::set_disk_stalls(bool stalls) {
@@ -175,9 +200,11 @@ void StrictMachine::release() {
 // Changes the voter ID, because this node can no longer vouch for what it acknowledged under the old one.
 void StrictMachine::become_new_copy() {
   (void)state_file_.forget();
+  traces_.erase();
   synced_from_.reset();
   if (promised() == 0) return promise_->lose_data(copy());  // no record names it so far
   promise_->lose_data(RunId::random(env_.random));
+  state_file_.replaced();
   introduce_soon();
 }
 
@@ -228,7 +255,7 @@ void StrictMachine::probe_disk(Instant now) {
 }
 
 int64_t StrictMachine::countable() const {
-  const int64_t executed = env_.stream.offset();
+  const int64_t executed = traces_.countable();
   return synced_from_ ? std::min(executed, env_.host.durable_replication_offset().value_or(0)) : executed;
 }
 
@@ -307,6 +334,7 @@ Result<> StrictMachine::fence(uint64_t epoch, uint64_t generation, const RunId& 
   if (promises_must_wait()) return fail("TRYAGAIN The promise cannot be saved, because the disk is not responding");
   if (auto given = give(next); !given) return given;
   env_.notice("Fenced in epoch {} by sentinel {}, at position {}.", epoch, leader.view(), text_of(*position));
+  traces_.fenced(epoch);
   hold_writes(kHold);
   role_changed();
   return {};
@@ -322,6 +350,7 @@ Result<> StrictMachine::promote(const PromoteOrder& order) {
   // The marker will be the next in the stream.
   if (auto saved = state_file_.marked(next.kept(), env_.stream.offset() + 1); !saved) return saved;
   promise_ = next;
+  traces_.stop_standing_in();
   return {};
 }
 
@@ -385,8 +414,10 @@ void StrictMachine::primary_answered(const Upstream& upstream) {
 void StrictMachine::voter_id_taken() {
   if (!on()) return;
   (void)state_file_.forget();
+  traces_.erase();
   synced_from_.reset();
   promise_->lose_data(RunId::random(env_.random));
+  state_file_.replaced();
   env_.warning(
       "The primary knows this node's voter ID from another address or process, so this node has moved or is a copy. "
       "It keeps its data, and votes with the new ID {} once it has synced.",
@@ -401,6 +432,7 @@ void StrictMachine::full_sync_loaded(const std::optional<Upstream>& from) {
   if (!whole) become_new_copy();
   promise_->marked(0);
   state_file_.replaced();
+  traces_.data_replaced();
   doubt_data();
   stream_resumed(from);
 }
@@ -439,6 +471,7 @@ void StrictMachine::note_marker(uint64_t epoch, int64_t offset) {
   if (epoch != promise_->kept().marked) env_.host.record_position();
   promise_->marked(epoch);
   if (!state_file_.marked(promise_->kept(), offset)) become_new_copy();
+  leave_traces();
 }
 
 void StrictMachine::data_lost() {
@@ -451,6 +484,7 @@ void StrictMachine::getack_received(std::string_view argument) {
   if (!on()) return;
   if (argument.starts_with(kRecordPrefix)) {
     primarys_record_ = parse_group_record(argument.substr(kRecordPrefix.size()));
+    if (primarys_record_ && primarys_record_->has_voter(copy())) traces_.stop_standing_in();
     return;
   }
   const size_t colon = argument.find(':');
@@ -577,6 +611,8 @@ void StrictMachine::wanted_by_replica(int64_t offset) {
 
 // This commits nothing by itself, so it needs no poll(). The next marker is due before waiting clients time out.
 void StrictMachine::end_turn(Nanos took) {
+  if (!on()) return;
+  traces_.note_flush();
   if (known_ && env_.stream.written() > known_->end()) {
     const Instant now = env_.clock.now();
     note_standstill(now);
@@ -613,6 +649,7 @@ bool StrictMachine::restore_committed() const {
 void StrictMachine::poll() {
   const Instant now = env_.clock.now();
   note_standstill(now);
+  if (on()) leave_traces();
   if (started_) note_last_epoch();
   if (on()) maintain_state_file(now);
   if (list_) advance(now);
@@ -676,9 +713,9 @@ void StrictMachine::advance(Instant now) {
   tell_voters();
 }
 
-// A replica needs this only for /joinedz. It must follow the epoch's marker, or it would count as data of the last epoch.
+// This tells a replica that it is a voter. It must follow the epoch's marker, or it would count as data of the last epoch.
 void StrictMachine::tell_voters() {
-  if (env_.config.group_name.empty() || frozen_ || std::exchange(voters_told_, true)) return;
+  if (frozen_ || std::exchange(voters_told_, true)) return;
   env_.stream.feed_voters(fmt::format("{}{}", kRecordPrefix, text_of(list_->record())));
 }
 
@@ -843,7 +880,7 @@ std::string StrictMachine::info() const {
       "strict_position:{}\r\n",
       state(), missing(), copy().view(), votes ? 1 : 0, std::max(promised(), heard_), text_of(position()));
   const EpochPromise::Kept& kept = promise_->kept();
-  text += fmt::format("strict_generation:{}\r\n{}", kept.generation, ended);
+  text += fmt::format("strict_generation:{}\r\n{}", kept.generation, ended + traces_.info());
   if (kept.records) text += fmt::format("strict_last_records:{}\r\n", text_of(*kept.records));
   if (list_) {
     text += fmt::format("strict_record:{}\r\nstrict_voters:{}\r\nstrict_uncommitted_bytes:{}\r\n",

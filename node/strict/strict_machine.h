@@ -24,6 +24,7 @@
 #include "node/strict/voter_list.h"
 #include "node/strict/voter_owners.h"
 #include "node/strict/voter_state_file.h"
+#include "node/strict/voter_traces.h"
 
 namespace holdfast::node {
 
@@ -37,7 +38,8 @@ class StrictMachine final : public CommitListener {
       : env_(environment),
         unconfirmed_(unconfirmed),
         identity_changed_(std::move(identity_changed)),
-        state_file_(env_.member_file, env_.files, env_.config) {}
+        state_file_(env_.member_file, env_.files, env_.config),
+        traces_(env_) {}
 
   // --- The process.
   void configure();  // the options may have changed
@@ -134,6 +136,7 @@ class StrictMachine final : public CommitListener {
   void switch_off();
   void start_as_new_voter(Role role);
   void resume_voter(bool exact, DataOrigin origin);
+  void leave_traces();
   void activate_stream();
   Result<> give(const EpochPromise& next);
   void release();
@@ -184,6 +187,7 @@ class StrictMachine final : public CommitListener {
   // The voter state file. It may be written once the AOF is on disk up to synced_from_; from that offset on, only
   // synced data is acknowledged.
   VoterStateFile state_file_;
+  VoterTraces traces_;  // of a voter that does not sync each write
   std::optional<int64_t> synced_from_;
   Instant keep_again_{}, forget_again_{};  // when to retry after a failure
   Instant note_synced_at_{};               // when to save the synced offset again

@@ -28,6 +28,7 @@ VoterList::VoterList(GroupRecord record, const RunId& self, int64_t marker_end, 
       self_(self),
       marker_end_(marker_end),
       began_(now),
+      arrive_by_(now + kArrival),
       kept_(kept),
       end_(marker_end),
       newer_{marker_end, now},
@@ -59,6 +60,7 @@ void VoterList::wait_for(int64_t end, Instant now) {
 void VoterList::stood_still(Nanos lost, Instant now) {
   if (waits_since_ && waits_since_->at < now) waits_since_->at = std::min(waits_since_->at + lost, now);
   if (lost >= kStall) awake_since_ = now;
+  if (now - lost < arrive_by_) arrive_by_ += lost;
   for (auto& [id, copy] : copies_) {
     if (copy.stuck_at) *copy.stuck_at += lost;
   }
@@ -185,12 +187,13 @@ std::vector<RunId> VoterList::lost_voters(Instant now) {
     if (voter == self_) continue;
     const auto found = copies_.find(voter);
     if (found == copies_.end() || !found->second.attached) {
-      const Instant limit = found == copies_.end() ? began_ + kArrival : found->second.since + kReconnect;
+      const Instant limit = found == copies_.end() ? arrive_by_ : found->second.since + kReconnect;
       now >= limit ? lost.push_back(voter) : due(limit);
       continue;
     }
     const Instant last = *found->second.heard;
-    Instant limit = std::max(last, awake_since_) + kSilence;
+    const Millis busy = allowance_for(end_ - std::max(found->second.acked, marker_end_));
+    Instant limit = std::max(last, awake_since_) + (record_.voters.size() > 2 ? kAbsence + busy : kSilence);
     // A voter has nothing to report while a write waits only for this node's disk.
     const bool awaited =
         waits_since_ && (!kept_ || own_synced_ >= waits_since_->end || found->second.acked < waits_since_->end);

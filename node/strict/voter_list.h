@@ -29,11 +29,12 @@ class VoterList {
   static constexpr Seconds kArrival{1};     // a voter has so long to follow the primary of a new epoch
   static constexpr Millis kReconnect{100};  // a voter whose link closed has so long to be back
   static constexpr Seconds kStall{1};  // without progress for so long, what waits is given up and writes are refused
-  static constexpr Seconds kSilence{
-      10};                             // a silent voter is dropped after this, or after kStall if a write waits for it
-  static constexpr Seconds kStuck{2};  // a voter that is behind and repeats one offset for this long is dropped
-  static constexpr Seconds kSettled{1};         // a replica becomes a voter after keeping up for so long
-  static constexpr Millis kChatter{1500};       // and if it was heard recently: this primary may have stalled
+  // A silent voter is dropped after kStall if a write waits for it. Otherwise it is dropped after kAbsence, since the crash
+  // of another voter could stop the group until then. The last replica gets kSilence, because no other node would gain.
+  static constexpr Seconds kAbsence{2}, kSilence{10};
+  static constexpr Seconds kStuck{2};      // a voter that is behind and repeats one offset for this long is dropped
+  static constexpr Seconds kSettled{1};    // a replica becomes a voter after keeping up for so long
+  static constexpr Millis kChatter{1500};  // and if it was heard recently: this primary may have stalled
   static constexpr Seconds kKeeperSilence{10};  // a keeper that has not reported for this long does not count as live
   static constexpr int kSlowerVoter = 3;        // a voter may take this many times as long for a write as the primary
   static constexpr Seconds kLongestWrite{30};
@@ -133,6 +134,7 @@ class VoterList {
   const RunId self_;
   const int64_t marker_end_;
   const Instant began_;
+  Instant arrive_by_;  // for the voters that have not followed this primary yet
   bool kept_;
   bool to_be_kept_ = false;
   bool must_keep_ = false;

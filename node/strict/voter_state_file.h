@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/result.h"
 #include "common/fs/file_system.h"
@@ -38,6 +39,9 @@ class VoterStateFile {
 
   // Notes that data which reaches `offset` has the marker of this epoch. Fails like save().
   Result<> marked(const EpochPromise::Kept& promise, int64_t offset);
+  const std::vector<KeptCopy::Mark>& marks() const { return state_.copy.marks; }
+  // Takes the markers that the previous process has left elsewhere.
+  void resume(const KeptCopy& copy) { state_ = {.copy = copy}; }
   // Forgets the markers, because the data was replaced.
   void replaced() { state_ = {}; }
   // Notes that a restart would find the data up to this offset. Does not wait for the disk.

@@ -1,6 +1,6 @@
 #include "sentinel/core/group_view.h"
 
-#include "sentinel/core/failover/founding.h"
+#include "sentinel/core/failover/strict_advice.h"
 #include "sentinel/core/links/pacing.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/monitored/strict_keepers.h"
@@ -24,7 +24,8 @@ bool is_silent(const Node& node, Instant now) {
 std::string why_not_writable(const MonitoredPrimary& p, Instant now) {
   const Node& node = *p.node;
   const std::string_view refusal = node.refusals.of_service();
-  if (!p.has_primary()) return p.joined->missing.empty() ? "the group has no primary yet" : p.joined->missing;
+  if (!p.has_primary() && !p.joined->missing.empty()) return p.joined->missing;
+  if (!p.has_primary()) return p.is_strict() ? "no node is the primary now" : "the group has no primary yet";
   if (p.tenure.standing == Standing::stranger) return "a node of another group responds at its address";
   if (node.refused_since) return "nothing listens at its port";
   if (node.busy) return troubles_of(node, now).state_phrase();
@@ -32,7 +33,10 @@ std::string why_not_writable(const MonitoredPrimary& p, Instant now) {
   if (!refusal.empty() && (node.s_down || !p.served_at)) {
     return "no access: " + refusal_text(refusal);
   }
-  if (node.command.up() && is_unconfirmed(node.info)) return "it has restarted and is not confirmed yet";
+  const bool awaits_epoch =
+      p.is_strict() && !p.strict->missing.empty() && node.info.strict && !node.info.strict->serves();
+  if (node.command.up() && (is_unconfirmed(node.info) || awaits_epoch))
+    return "it has restarted and is not confirmed yet";
   if (p.decision.primary_yields()) return "it has restarted with less data than a replica has";
   if (!p.served_at) return "it has not responded yet";
   if (node.role_reported == Role::replica) return "it reports that it is a replica";
@@ -41,9 +45,9 @@ std::string why_not_writable(const MonitoredPrimary& p, Instant now) {
 
 WriteService service_of(const MonitoredPrimary& p, Instant now) {
   using enum WriteService::State;
-  const bool led_by_another = p.node->s_down && p.candidacy->others_may_fail_over(now);
+  const bool led_by_another = p.node->s_down && p.candidacy->others_may_fail_over(now) && p.strict->missing.empty();
   std::string reason = why_not_writable(p, now);
-  if (p.failover->before_promotion()) {
+  if (p.failover->before_promotion() && (p.strict->missing.empty() || reason.empty())) {
     return {failing_over, std::move(reason), p.node->s_down && p.served_at ? *p.served_at : p.failover->started, {}};
   }
   if (reason.empty()) {
@@ -79,22 +83,12 @@ std::optional<AwaitedData> awaited_of(const MonitoredPrimary& p) {
                      .newest_keys = wait.lack.newest_keys};
 }
 
-// The advice changes as nodes return, so it is not part of +strict-wait, which stays in the server log.
-std::string missing_with_advice(const MonitoredPrimary& p) {
-  const std::string& missing = p.strict->missing;
-  const std::optional<StrictInfo>& info = p.node->info.strict;
-  if (missing.empty() || (info && !p.node->s_down && info->serves())) return missing;
-  const auto& record = p.strict->record;
-  const bool lacks_voters =
-      record ? reachable_voters(p, *record) < fences_needed(record->voters.size()) : lacks_voters_to_rebuild(p);
-  return lacks_voters ? missing + ". " + advice_without_voters(p) : missing;
-}
-
-std::optional<StrictView> strict_view_of(const MonitoredPrimary& p) {
+std::optional<StrictView> strict_view_of(const MonitoredPrimary& p, Instant now) {
   if (!p.speaks_strict()) return std::nullopt;
   const std::optional<StrictInfo>& info = p.node->info.strict;
   StrictView view{.state = info && !p.node->s_down ? std::string(name_of(info->state)) : std::string(),
-                  .missing = missing_with_advice(p)};
+                  .missing = missing_with_advice(p, now),
+                  .loss = p.strict->loss};
   if (!p.is_strict()) return view;
   const GroupRecord& record = *p.strict->record;
   view.epoch = record.epoch;
@@ -114,7 +108,7 @@ std::optional<StrictView> strict_view_of(const MonitoredPrimary& p) {
 GroupView view_of(const MonitoredPrimary& p, Instant now, const Timings& timings) {
   GroupView view{.service = service_of(p, now),
                  .awaited = awaited_of(p),
-                 .strict = strict_view_of(p),
+                 .strict = strict_view_of(p, now),
                  .votes_needed = votes_needed(p.voters(), p.settings.quorum)};
   const auto note_silence = [&](const Node& node) {
     if (node.s_down || is_silent(node, now)) view.silent.push_back(node.address);

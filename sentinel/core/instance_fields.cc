@@ -203,6 +203,7 @@ InstanceFields fields_of_primary(const SharedState& shared, const MonitoredPrima
   if (p.settings.sick_timeout) fields.emplace_back("sick-timeout", ms(*p.settings.sick_timeout));
   if (p.sick_watch.min_wait() > Millis(0)) fields.emplace_back("sick-min-wait", ms(p.sick_watch.min_wait()));
   if (p.settings.fast_down) fields.emplace_back("fast-down", "yes");
+  if (!p.settings.auto_accept_loss) fields.emplace_back("auto-accept-loss", "no");
   if (p.joined) fields.emplace_back("group-size", number(p.joined->size));
   if (p.joined && !p.joined->missing.empty()) fields.emplace_back("join-missing", p.joined->missing);
   add_strict(fields, p);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sentinel/core/failover/elections.h"
+#include "sentinel/core/failover/strict_advice.h"
 #include "sentinel/core/group_view.h"
 #include "sentinel/core/instance_fields.h"
 #include "sentinel/core/instance_summaries.h"
@@ -213,7 +214,8 @@ Result<std::string> Sentinel::check_quorum(std::string_view name) const {
   if (auto takes_part = check_participation(*p); !takes_part) return std::unexpected(takes_part.error());
   auto verdict = sentinel::check_quorum(p->voters(), p->usable_sentinels(), p->settings.quorum);
   if (p->strict->missing.empty()) return verdict;
-  return fail("{} Strict mode waits: {}", verdict ? "NOQUORUM" : verdict.error().text + ".", p->strict->missing);
+  return fail("{} Strict mode waits: {}", verdict ? "NOQUORUM" : verdict.error().text + ".",
+              missing_with_advice(*p, machine_->now()));
 }
 
 Result<std::vector<CandidateVerdict>> Sentinel::candidates(std::string_view name, Instant now) const {

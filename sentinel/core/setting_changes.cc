@@ -63,10 +63,10 @@ bool apply_option(Settings& settings, const std::string& option, const std::stri
     if (count && option == "quorum") settings.quorum_is_majority = false;
     return count.has_value();
   }
-  if (option == "fast-down") {
+  if (option == "fast-down" || option == "auto-accept-loss") {
     const bool yes = iequals(value, "yes");
     if (!yes && !iequals(value, "no")) return false;
-    settings.fast_down = yes;
+    (option == "fast-down" ? settings.fast_down : settings.auto_accept_loss) = yes;
     return true;
   }
   if (option == "auth-pass") settings.auth_pass = value;
@@ -89,6 +89,7 @@ constexpr std::string_view kOptions[] = {"down-after-milliseconds",
                                          "newest-data-timeout",
                                          "busy-timeout",
                                          "sick-timeout",
+                                         "auto-accept-loss",
                                          "fast-down"};
 
 void apply_rename(Settings& settings, const std::string& from, const std::string& to) {

@@ -95,6 +95,11 @@ Json json_of(const AwaitedFacts& awaited) {
           {"newest_keys", awaited.newest_keys}};
 }
 
+Json json_of(const PossibleLoss& loss) {
+  if (loss.epoch == 0) return nullptr;
+  return {{"epoch", loss.epoch}, {"since_unix_s", loss.since}, {"recovered_unix_s", loss.time}};
+}
+
 Json json_of(const StrictView& strict) {
   return {{"state", strict.state},
           {"epoch", strict.epoch},
@@ -105,7 +110,8 @@ Json json_of(const StrictView& strict) {
           {"copies_of_write", strict.copies_of_write},
           {"keepers", strict.keepers},
           {"keepers_up", strict.keepers_up},
-          {"missing", strict.missing}};
+          {"missing", strict.missing},
+          {"possible_loss", json_of(strict.loss)}};
 }
 
 Json json_of(const MonitoredPrimaryFacts& primary) {

@@ -127,6 +127,12 @@ void add_strict(metrics::MetricSet& set, const MonitoredPrimaryFacts& primary, c
             static_cast<double>(primary.strict->keepers_up), name);
   set.gauge("holdfast_strict_blocked", "1 if strict mode cannot start or no failover is possible.",
             primary.strict->missing.empty() ? 0 : 1, name);
+  set.gauge("holdfast_strict_possible_loss_timestamp_seconds",
+            "When the group last recovered from nodes that may have lost unsynced writes, or 0.",
+            static_cast<double>(primary.strict->loss.time), name);
+  set.gauge("holdfast_strict_possible_loss_since_timestamp_seconds",
+            "The time since which writes may have been lost in that recovery, or 0.",
+            static_cast<double>(primary.strict->loss.since), name);
 }
 
 // From 0 on: the first failover would show no increase else.

@@ -70,6 +70,7 @@ constexpr std::array<EventInfo, static_cast<size_t>(Event::kCount)> kEvents{{
     {Event::strict_record, "+strict-record", kNotice},
     {Event::strict_record_end, "-strict-record", kWarning},
     {Event::strict_wait, "+strict-wait", kWarning},
+    {Event::possible_loss, "+possible-loss", kWarning},
     {Event::duplicate_voter, "+duplicate-voter", kWarning},
     {Event::join_wait, "+join-wait", kWarning},
     {Event::rejoin, "+rejoin", kWarning},

@@ -70,6 +70,7 @@ enum class Event : uint8_t {
   strict_record,
   strict_record_end,
   strict_wait,
+  possible_loss,
   duplicate_voter,
   join_wait,
   rejoin,

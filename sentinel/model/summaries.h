@@ -12,6 +12,7 @@
 #include "common/base/endpoint.h"
 #include "common/base/run_id.h"
 #include "sentinel/model/node_troubles.h"
+#include "sentinel/model/possible_loss.h"
 #include "sentinel/model/types.h"
 
 namespace holdfast::sentinel {
@@ -97,6 +98,7 @@ struct StrictView {
   size_t keepers_up = 0;            // that could vote now
   bool is_keeper = false;           // this sentinel is one of the keepers
   std::string missing;              // what a failover, or the beginning of the mode, waits for, in words
+  PossibleLoss loss{};
 };
 
 struct GroupView {

@@ -42,6 +42,8 @@ struct Settings {
   std::shared_ptr<const Renames> renames;  // null: none
   Millis reboot_down_after{0};             // master-reboot-down-after-period; 0 = off
   bool fast_down = false;                  // fast-down: a crash that shows itself counts without down-after
+  // auto-accept-loss: a group in strict mode recovers by itself from voters that may have lost unsynced writes.
+  bool auto_accept_loss = true;
   // newest-data-timeout: how long a replica that lacks data is not promoted while a node with newer data is away; 0: at
   // once, whatever it lacks. Nothing: 2 x failover-timeout.
   std::optional<Millis> newest_data_timeout;

@@ -40,19 +40,20 @@ std::string explanation(const MonitoredPrimaryFacts& group) {
   return group.service.reason;
 }
 
-Html now_section(const MonitoredPrimaryFacts& group) {
+Html now_section(const MonitoredPrimaryFacts& group, int64_t now_unix_ms) {
   const StateWords state = state_words(group.service);
   Html shown = html(
       "<section class=\"now {}\"><h1 aria-live=\"polite\" aria-atomic=\"true\">{}<span>{}</span> <strong>{}</strong></h1>",
       group.service.state, state.sign, group.name, state.text);
   shown.add("<p class=\"since\">{}</p><p class=\"where\"><b>{}</b> <span>{}</span>",
-            page::time_since(group.service.since_unix_ms), page::address_text(group.address), explanation(group));
+            page::time_since(group.service.since_unix_ms),
+            group.address.port == 0 ? "no primary" : page::address_text(group.address), explanation(group));
   if (group.service.failover_unix_ms) {
     shown.add(" <span class=\"next\">a replica takes over {}</span>",
               page::time_until(*group.service.failover_unix_ms));
   }
   shown.add("</p>");
-  if (group.strict) shown.add("<p class=\"where\">{}</p>", strict_phrase(*group.strict));
+  if (group.strict) shown.add("<p class=\"where\">{}</p>", strict_phrase(*group.strict, now_unix_ms));
   for (const InstanceFacts& node : group.instances) {
     if (node.kind == InstanceFacts::Kind::primary && node.up && node.condition != nullptr && node.condition->site) {
       shown.add("<p class=\"where\">{}</p>", node.condition->site->summary());
@@ -189,7 +190,7 @@ StateWords state_words(const ServiceFacts& service) {
 page::Page group_page(const SentinelFacts& facts, const MonitoredPrimaryFacts& group) {
   return {.title = fmt::format("{}: {}", group.name, state_words(group.service).text),
           .live = "live?group=" + page::url_text(group.name),
-          .sections = {{"now", now_section(group)},
+          .sections = {{"now", now_section(group, facts.now_unix_ms)},
                        {"group", picture_section(group)},
                        {"successor", successor_section(group)},
                        {"quorum", quorum_section(facts, group)},

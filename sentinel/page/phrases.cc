@@ -38,6 +38,7 @@ constexpr Phrase kVerdicts[] = {
     {"lower-offset", "is eligible, but is further behind"},
     {"other-site-name", "does not have the primary's site-name"},
     {"higher-runid", "is equally eligible"},
+    {"lost-vote", "may have lost unsynced writes in a crash, and votes again once it has synced"},
     {"no-voter", "is not a voter yet: the primary must record that it has been in sync for a second"},
 };
 
@@ -82,6 +83,7 @@ constexpr Phrase kInstanceEvents[] = {
     {"+strict-record", "has a new set of voters or member sentinels"},
     {"-strict-record", "has left strict mode"},
     {"+duplicate-voter", "has the voter ID of another node, and does not vote"},
+    {"+possible-loss", "has recovered from a crash of several nodes, and their last writes may have been lost"},
     {"+strict-wait", "cannot fail over or start strict mode: too few members are reachable"},
 };
 
@@ -158,7 +160,7 @@ std::string_view phase_phrase(std::string_view phase) { return find(kPhasePhrase
 std::string_view result_phrase(std::string_view result) { return find(kResults, result, result); }
 std::string_view trigger_phrase(std::string_view trigger) { return find(kTriggers, trigger, trigger); }
 
-std::string strict_phrase(const StrictView& strict) {
+std::string strict_phrase(const StrictView& strict, int64_t now_unix_ms) {
   std::string text;
   if (strict.state == "on") {
     text = fmt::format("Every acknowledged write is on {} nodes.", strict.copies_of_write);
@@ -173,11 +175,15 @@ std::string strict_phrase(const StrictView& strict) {
   } else if (strict.state == "fenced") {
     text = "Writes are waiting for a failover to complete.";
   } else if (strict.state == "starting") {
-    text = strict.voters == 0 ? "Strict mode has not started yet." : "The primary has restarted and lost its vote.";
+    text = strict.voters == 0 ? "Strict mode has not started yet."
+                              : "The primary has restarted, and is waiting for the sentinels.";
   } else {
-    text = "No acknowledged write will be discarded.";
+    text = "No node accepts writes at the moment.";
   }
   if (!strict.missing.empty()) text += fmt::format(" Missing: {}.", strict.missing);
+  constexpr int64_t kLossIsShownSeconds = int64_t{24} * 3600;
+  if (strict.loss.epoch > 0 && strict.loss.time > now_unix_ms / 1000 - kLossIsShownSeconds)
+    text += fmt::format(" {}.", describe(strict.loss));
   return text;
 }
 

@@ -29,7 +29,7 @@ std::string_view result_phrase(std::string_view result);
 std::string_view trigger_phrase(std::string_view trigger);
 
 // What strict mode holds now, or waits for: "Every answered write is on 2 machines."
-std::string strict_phrase(const StrictView& strict);
+std::string strict_phrase(const StrictView& strict, int64_t now_unix_ms);
 
 // "10.0.0.3:6379 lacks 1.2 MB, written within 3 days; it has 10 keys, 10.0.0.1:6379 had 3000": what it would cost not to
 // wait for newer data.

@@ -232,6 +232,12 @@ const std::map<std::string, PrimaryRow, std::less<>>& primary_rows() {
         [](PersistentPrimary& p, const LineWords& w) {
           return set_yes_no(p.settings.fast_down, w[2], "Please specify yes or no for the fast-down option.");
         }}},
+      {"auto-accept-loss",
+       {2, 2,
+        [](PersistentPrimary& p, const LineWords& w) {
+          return set_yes_no(p.settings.auto_accept_loss, w[2],
+                            "Please specify yes or no for the auto-accept-loss option.");
+        }}},
       {"notification-script", {2, 2, read_text<&Settings::notification_script>}},
       {"client-reconfig-script", {2, 2, read_text<&Settings::client_reconfig_script>}},
       {"auth-pass", {1, 2, read_text<&Settings::auth_pass>}},
@@ -374,6 +380,7 @@ void write_primary(std::vector<StateLine>& lines, const PersistentPrimary& prima
   add_timeout("busy-timeout", settings.busy_timeout);
   add_timeout("sick-timeout", settings.sick_timeout);
   if (settings.fast_down) add("fast-down", {"yes"});
+  if (!settings.auto_accept_loss) add("auto-accept-loss", {"no"});
   add("config-epoch", {text_of(primary.config_epoch.value)});
   add("leader-epoch", {text_of(primary.leader_epoch.value)});
   if (primary.record) add("strict-record", {holdfast::text_of(*primary.record)});

@@ -24,6 +24,9 @@ std::string address_of(const Json& json) {
   return printable(page::address_text({json.at("ip").get<std::string>(), json.at("port").get<uint16_t>()}));
 }
 
+// A joined sentinel reports port 0 while it knows no primary.
+bool has_address(const Json& group) { return group.at("port") != 0; }
+
 // Returns a field of an object that may be null, or lack it.
 const Json& find(const Json& json, const char* field) {
   static const Json nothing;
@@ -149,10 +152,10 @@ void add_node(Table& table, const Json& node, const char* role) {
 std::string nodes_text(const Json& group, const StatusView& view) {
   Table table;
   table.add(headings({"NODE", "ROLE", "STATE", "BEHIND", "VERSION", "MEMORY", "DISK"}));
-  if (group.at("node").is_object()) add_node(table, group.at("node"), "primary");
+  if (group.at("node").is_object() && has_address(group)) add_node(table, group.at("node"), "primary");
   std::string refusals = refusal_line(group.at("node"));
   for (const Json& replica : group.at("replicas")) {
-    add_node(table, replica, "replica");
+    add_node(table, replica, has_address(group) ? "replica" : "-");
     refusals += refusal_line(replica);
   }
   return table.text(view.colours) + refusals + warning_lines(group, "");
@@ -214,14 +217,18 @@ std::string awaited_text(const Json& group, const StatusView& view) {
 }
 
 // What strict mode holds or waits for; "" for a plain group.
-std::string strict_text(const Json& group) {
+std::string strict_text(const Json& group, const StatusView& status) {
   const Json& strict = find(group, "strict");
   if (!strict.is_object()) return "";
-  const StrictView view{.state = strict.at("state").get<std::string>(),
-                        .voters = strict.at("voters").get<size_t>(),
-                        .copies_of_write = strict.at("copies_of_write").get<size_t>(),
-                        .missing = strict.at("missing").get<std::string>()};
-  return printable(strict_phrase(view)) + '\n';
+  StrictView view{.state = strict.at("state").get<std::string>(),
+                  .voters = strict.at("voters").get<size_t>(),
+                  .copies_of_write = strict.at("copies_of_write").get<size_t>(),
+                  .missing = strict.at("missing").get<std::string>()};
+  if (const Json& loss = find(strict, "possible_loss"); loss.is_object()) {
+    view.loss = {loss.at("epoch").get<uint64_t>(), loss.at("since_unix_s").get<int64_t>(),
+                 loss.at("recovered_unix_s").get<int64_t>()};
+  }
+  return printable(strict_phrase(view, status.now_unix_ms)) + '\n';
 }
 
 // Returns the site links as the primary last reported them, or "" if it is down or belongs to no site.
@@ -257,7 +264,7 @@ std::string failover_text(const Json& json, const StatusView& view, bool with_gr
   if (!record) return "";
   std::string text = time_text(record->started_unix_ms) + "  ";
   if (with_group) text += shortened(printable(record->primary), view.width == 0 ? 0 : kNameWidth) + "  ";
-  text += printable(page::address_text(record->from));
+  text += record->from.port == 0 ? "no primary" : printable(page::address_text(record->from));
   const bool goes_on = record->result.empty();
   text += record->to ? " -> " + printable(page::address_text(*record->to)) : goes_on ? "" : " was not replaced";
   if (record->unavailable) text += fmt::format("  no writes for {}", page::span_words(*record->unavailable));
@@ -347,7 +354,7 @@ std::string overview_text(const Json& topology, const StatusView& view) {
     const std::string since = is_writable(*group) ? "" : " " + for_how_long(group->at("service"), view);
     table.add({{shortened(text_of(*group, "name"), view.width == 0 ? 0 : kNameWidth)},
                {state.text + since, state.tone},
-               {address_of(*group)},
+               {has_address(*group) ? address_of(*group) : "-"},
                {fmt::format("{} of {}", up, replicas), up == replicas && up > 0 ? Tone::plain : Tone::warning},
                {bytes_text(most_behind)},
                {fmt::format("{} of {}", quorum.at("usable_sentinels").get<int>(), quorum.at("sentinels").get<int>()),
@@ -361,11 +368,12 @@ std::string overview_text(const Json& topology, const StatusView& view) {
 std::string group_text(const Json& group, const Json& history, const StatusView& view) {
   const State state = state_of(group);
   const std::string reason = reason_of(group);
-  std::string text = fmt::format("{}: {} for {}, at {}", text_of(group, "name"),
-                                 view.colours ? toned(state.text, state.tone) : state.text,
-                                 for_how_long(group.at("service"), view), address_of(group));
+  std::string text =
+      fmt::format("{}: {} for {}", text_of(group, "name"), view.colours ? toned(state.text, state.tone) : state.text,
+                  for_how_long(group.at("service"), view));
+  if (has_address(group)) text += ", at " + address_of(group);
   if (!reason.empty()) text += " (" + reason + failover_time(group, view) + ")";
-  return text + "\n\n" + nodes_text(group, view) + '\n' + strict_text(group) + site_text(group.at("node")) +
+  return text + "\n\n" + nodes_text(group, view) + '\n' + strict_text(group, view) + site_text(group.at("node")) +
          successor_text(group, view) + '\n' + sentinels_text(group, view) + '\n' + last_failovers(group, history, view);
 }
 

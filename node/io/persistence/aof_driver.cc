@@ -132,6 +132,7 @@ void AofDriver::update_connection() {
 
 void AofDriver::feed(const Effect& effect) {
   file_.feed(effect);
+  has_news_ = true;
   context_.node->server().request_turn_end();
 }
 
@@ -154,6 +155,7 @@ void AofDriver::flush() {
   } else {
     file_.flush();
   }
+  has_news_ = false;
   if (strict || context_.node->is_replica()) note_stream_position();
   if (file_.failed() != failure_known_) progressed();
 }

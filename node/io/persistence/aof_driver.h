@@ -45,7 +45,10 @@ class AofDriver final : public EffectSink {
   std::optional<int64_t> synced_replication_offset() const;
   // Returns the same offset, but only if it is known and the AOF holds the whole dataset. For strict mode.
   std::optional<int64_t> durable_replication_offset() const;
-  // See RoleHost for these two.
+  // See RoleHost for these three.
+  std::optional<int64_t> flushed_replication_offset() const {
+    return has_news_ || position_wanted_ ? std::nullopt : std::optional(file_.noted_offset());
+  }
   int64_t recorded_replication_offset() const { return recorded_stream_; }
   void record_position();
 
@@ -71,6 +74,7 @@ class AofDriver final : public EffectSink {
   AppendOnlyFile file_;
   bool connected_ = false;  // this object is one of the node's effect sinks
   bool suspended_ = false;
+  bool has_news_ = false;  // Something was fed since the last flush().
   bool sync_wanted_ = false;
   bool position_wanted_ = false;
   bool failure_known_ = false;

@@ -1,5 +1,7 @@
 #include "node/io/replication/replication_host.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <array>
 #include <boost/asio/post.hpp>
@@ -60,6 +62,20 @@ int64_t database_named(std::span<const std::string_view> argv) {
 }
 
 }  // namespace
+
+// The last write to the AOF was no later than the crash. The margin covers the period of the syncs, which under
+// `appendfsync no` is that of the kernel.
+void ReplicationHostDriver::note_aof_before_load(const NodeOptions& options, FileSystem& files) {
+  boot_memory_ = std::make_unique<SharedPage>(options.dir, join_path(options.appenddirname, options.appendfilename),
+                                              files.kernel());
+  const std::string folder = join_path(options.dir, options.appenddirname);
+  const Seconds margin(options.appendfsync == FsyncPolicy::no ? 35 : 2);
+  for (const std::string& name : files.list(folder).value_or(std::vector<std::string>())) {
+    struct stat facts{};
+    if (!name.starts_with(options.appendfilename) || ::stat(join_path(folder, name).c_str(), &facts) != 0) continue;
+    loaded_aof_synced_at_ = std::max<WallTime>(loaded_aof_synced_at_, WallTime(Seconds(facts.st_mtime) - margin));
+  }
+}
 
 void ReplicationHostDriver::attach(Node& node, PersistenceDriver& persistence, SnapshotRunner& snapshots) {
   node_ = &node;

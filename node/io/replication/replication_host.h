@@ -16,6 +16,7 @@
 #include "node/io/persistence/persistence_driver.h"
 #include "node/io/persistence/snapshot_runner.h"
 #include "node/io/replication/primary_session.h"
+#include "node/io/role/shared_page.h"
 #include "node/replication/host.h"
 
 namespace holdfast::node {
@@ -25,6 +26,8 @@ class ReplicationHostDriver final : public ReplicationHost {
   explicit ReplicationHostDriver(boost::asio::io_context& io) : io_(io) {}
 
   void attach(Node& node, PersistenceDriver& persistence, SnapshotRunner& snapshots);
+  // Call this before the AOF is loaded, which may change it.
+  void note_aof_before_load(const NodeOptions& options, FileSystem& files);
 
   void on_identity_change(std::function<void()> callback) { on_identity_change_ = std::move(callback); }
   void on_role_change(std::function<void(bool replica)> callback) { on_role_change_ = std::move(callback); }
@@ -83,6 +86,11 @@ class ReplicationHostDriver final : public ReplicationHost {
     return persistence_->aof().durable_replication_offset();
   }
   int64_t recorded_replication_offset() const override { return persistence_->aof().recorded_replication_offset(); }
+  std::optional<int64_t> flushed_replication_offset() const override {
+    return persistence_->aof().flushed_replication_offset();
+  }
+  WallTime loaded_aof_synced_at() const override { return loaded_aof_synced_at_; }
+  BootMemory* boot_memory() override { return boot_memory_.get(); }
   void record_position() override { persistence_->aof().record_position(); }
   void sync_each_write(bool on) override { persistence_->aof().sync_each_write(on); }
 
@@ -119,6 +127,8 @@ class ReplicationHostDriver final : public ReplicationHost {
   bool abandoned_ = false;                  // the payload that is being checked is not wanted any more
   std::unique_ptr<PrimarySession> stream_;  // the client that runs the primary's commands
   resp::RequestParser lookahead_;
+  std::unique_ptr<SharedPage> boot_memory_;
+  WallTime loaded_aof_synced_at_{};
 };
 
 }  // namespace holdfast::node

@@ -2,9 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <ranges>
+
 #include "sentinel/core/failover/elections.h"
 #include "sentinel/core/failover/failover_writer.h"
 #include "sentinel/core/failover/founding.h"
+#include "sentinel/core/failover/strict_advice.h"
 #include "sentinel/core/failover/transitions.h"
 #include "sentinel/core/failover/twin_voters.h"
 #include "sentinel/core/peers/twins.h"
@@ -16,21 +20,32 @@ namespace holdfast::sentinel {
 namespace {
 
 constexpr Millis kUnsavedPause{1000};
+constexpr std::string_view kInProgress = "INPROG Failover already in progress";
+
+// Returns whether another failover rules out an order. ACCEPT-LOSS is possible only if that one cannot succeed.
+bool is_in_the_way(const MonitoredPrimary& p, ElectionCause cause) {
+  const Failover& failover = *p.failover;
+  const std::optional<PendingOrder>& pending = p.candidacy->pending_order;
+  if (cause != ElectionCause::accepted_loss || !is_protected(p)) return failover.before_promotion() || pending;
+  if (pending && pending->cause == cause) return true;
+  return failover.before_promotion() && (failover.cause == cause || failover.state > FailoverState::select_slave);
+}
+
+bool can_vote(const PeerView& view) { return view.peer->link.up() && !view.s_down; }
+
+size_t reached_sentinels(const MonitoredPrimary& p) {
+  return 1 + static_cast<size_t>(std::ranges::count_if(p.peers | std::views::values, can_vote));
+}
 
 // Returns an error for the operator if too few sentinels can be reached to elect a leader.
 Result<> votes_can_be_had(const Step& step, const MonitoredPrimary& p) {
-  const size_t needed = majority_of(p.voters());
-  size_t reached = 1;
+  const size_t needed = majority_of(p.voters()), reached = reached_sentinels(p);
+  if (reached >= needed) return {};
   std::string others;
   for (const auto& [id, view] : p.peers) {
-    if (view.peer->link.up() && !view.s_down) {
-      ++reached;
-      continue;
-    }
     const Endpoint at = step.shown(view.peer->address);
-    others += fmt::format("{}{} {}", others.empty() ? "" : ", ", at.host, at.port);
+    if (!can_vote(view)) others += fmt::format("{}{} {}", others.empty() ? "" : ", ", at.host, at.port);
   }
-  if (reached >= needed) return {};
   if (p.voters() > p.peers.size() + 1) {  // members of a joined group have not been found
     for (const Endpoint& at : p.joined->unfound_sentinels)
       others += fmt::format("{}{} {}", others.empty() ? "" : ", ", at.host, at.port);
@@ -52,6 +67,7 @@ Result<> votes_can_be_had(const Step& step, const MonitoredPrimary& p) {
 void Failovers::begin(const Step& step, MonitoredPrimary& p, const PersistentPrimary& saved) {
   FailoverWriter::config_epoch(p) = saved.config_epoch;
   FailoverWriter::strict(p).record = saved.record;
+  FailoverWriter::strict(p).loss_told = saved.config_epoch;
   if (saved.record) FailoverWriter::strict(p).keeper = keeper_id_in(*saved.record, step.setup.run_id).value_or(RunId());
   Candidacy& candidacy = FailoverWriter::candidacy(p);
   candidacy.vote.epoch = saved.leader_epoch;
@@ -98,9 +114,16 @@ void Failovers::place_nodes(Step& step, MonitoredPrimary& p) {
   group_orders_.give(step, p);
 }
 
+Result<> Failovers::check_strict_order(const MonitoredPrimary& p, ElectionCause cause, const FailoverOrder& order) {
+  if (is_in_the_way(p, cause)) return fail("{}", kInProgress);
+  if (auto takes_part = check_participation(p); !takes_part) return takes_part;
+  if (reached_sentinels(p) < majority_of(p.voters())) return fail("NOQUORUM Too few sentinels can be reached");
+  return Fencing::is_possible(p, cause, order);
+}
+
 // This needs an election too. Otherwise two configurations could have the same epoch.
 Result<> Failovers::order(Step& step, MonitoredPrimary& p, ElectionCause cause, FailoverOrder order) {
-  if (p.failover->before_promotion() || p.candidacy->pending_order) return fail("INPROG Failover already in progress");
+  if (is_in_the_way(p, cause)) return fail("{}", kInProgress);
   if (auto takes_part = check_participation(p); !takes_part) return takes_part;
   // Without a majority, a joined group has no nodes yet that could be named.
   if (auto votes = votes_can_be_had(step, p); !votes && !p.has_primary()) return votes;
@@ -115,7 +138,12 @@ Result<> Failovers::order(Step& step, MonitoredPrimary& p, ElectionCause cause, 
   }
   if (is_protected(p)) {
     if (auto votes = votes_can_be_had(step, p); !votes) return votes;
-    if (auto possible = Fencing::is_possible(p, cause, order); !possible) return possible;
+    if (const auto possible = check_strict_order(p, cause, order); !possible) {
+      const std::string advice = p.strict->missing.empty() ? "" : strict_advice(p, step.now);
+      return advice.empty() ? possible : fail("{}. {}", possible.error().text, advice);
+    }
+    if (p.failover->before_promotion())
+      abort_failover(step, p, Event::failover_abort_no_good_slave, Nanos(0), " #ACCEPT-LOSS has cancelled it");
     stand_for_election(step, p, cause, std::move(order));
     step.touch(p);
     return {};

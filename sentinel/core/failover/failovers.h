@@ -41,6 +41,8 @@ class Failovers {
   // Tells a node that is not monitored yet to follow the primary.
   void send_to_primary(Step& step, const MonitoredPrimary& p, Node& node) { orders_.follow_primary(step, p, node); }
 
+  // Returns whether order() would accept this in a group in strict mode, if the target is a member.
+  static Result<> check_strict_order(const MonitoredPrimary& p, ElectionCause cause, const FailoverOrder& order);
   // Starts a failover that an operator or the primary's condition calls for. Errors are worded as in Redis.
   Result<> order(Step& step, MonitoredPrimary& p, ElectionCause cause, FailoverOrder order);
 

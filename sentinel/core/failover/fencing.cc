@@ -12,6 +12,7 @@
 #include "sentinel/core/failover/founding.h"
 #include "sentinel/core/failover/primary_switch.h"
 #include "sentinel/core/failover/record_keeping.h"
+#include "sentinel/core/failover/recovery.h"
 #include "sentinel/core/failover/strict_elections.h"
 #include "sentinel/core/failover/transitions.h"
 #include "sentinel/core/monitored/strict_copies.h"
@@ -45,8 +46,8 @@ bool is_voter(Step& step, const MonitoredPrimary& p, const Node& node) {
 bool is_avoided(const MonitoredPrimary& p, const Node& node) {
   const Succession& succession = *p.failover->succession;
   if (succession.basis != Succession::Basis::record || node.address == succession.successor) return false;
-  if (&node != p.node.get()) return node.info.waits.disk_is_sick();
-  return p.failover->cause == ElectionCause::sick || (p.failover->is_forced() && node.info.waits.disk_is_sick());
+  if (&node != p.node.get()) return node.has_bad_disk();
+  return p.failover->cause == ElectionCause::sick || (p.failover->is_forced() && node.has_bad_disk());
 }
 
 // Returns the replica to hand over to, or null.
@@ -198,7 +199,7 @@ Result<> Fencing::is_possible(const MonitoredPrimary& p, ElectionCause cause, co
   if (cause == ElectionCause::accepted_loss) {
     if (!order.target) return fail("ERR ACCEPT-LOSS needs TO and the address of the node to promote");
     const Node* target = p.node_at(*order.target);
-    if (target == nullptr || !reports_voter_id(*target) || target->s_down)
+    if (target == nullptr || !reports_voter_id(*target) || target->s_down || target->info.loading)
       return fail("NOGOODSLAVE No suitable replica to promote");
     if ((there < needed || !has_keepers) && !missing_to_rebuild(p).empty()) return {};
     return fail("ERR No data has to be lost: enough voters with the newest data can be reached. Leave ACCEPT-LOSS out");
@@ -215,9 +216,15 @@ Result<> Fencing::is_possible(const MonitoredPrimary& p, ElectionCause cause, co
     return fail("NOGOODSLAVE No suitable replica to promote");
   }
   if (there >= needed) return {};
-  return fail(
-      "NOGOODSLAVE {} of the {} voters can be reached, and {} are needed: the others may have the newest data. {}",
-      there, record.voters.size(), needed, advice_without_voters(p));
+  return fail("NOGOODSLAVE {} of the {} voters can be reached, and {} are needed: the others may have the newest data",
+              there, record.voters.size(), needed);
+}
+
+bool Fencing::can_relieve_full_disk(const MonitoredPrimary& p) {
+  if (p.node->disk() != Node::Disk::full) return false;
+  const Node* next = successor_of(p, *p.strict->record, ElectionCause::ordered, {});
+  return next != nullptr && next->disk() != Node::Disk::full &&
+         next->info.strict->position.epoch == p.strict->record->epoch;
 }
 
 void Fencing::begin(Step& step, MonitoredPrimary& p) {
@@ -228,8 +235,7 @@ void Fencing::begin(Step& step, MonitoredPrimary& p) {
   if (failover.cause == ElectionCause::accepted_loss)
     FailoverWriter::strict(p).claims.used(*failover.order_given.target, step.now);
   if (!succession.record) return;
-  const bool replaces = failover.is_forced() || p.node->refuses_writes;
-  if (!replaces || !reports_voter_id(*p.node)) return;
+  if (!failover.is_forced() || !reports_voter_id(*p.node)) return;
   const Node* next = successor_of(p, *succession.record, failover.cause, failover.order_given);
   if (next == nullptr) return;
   succession.successor = next->address;
@@ -303,8 +309,12 @@ void Fencing::fence(Step& step, MonitoredPrimary& p) {
     return step.notify(Event::failover_state_send_failover, p, *failover.promoted);
   }
   // Without enough voters nobody is fenced: those that are there may serve still.
-  if (succession.record && reachable_voters(p, *succession.record) < fences_needed(succession.record->voters.size())) {
-    return wait_longer();
+  const bool lacks_voters = succession.record ? recovery_of(p, *succession.record).has_value()
+                                              : succession.former && !recovered_record(step, p, *succession.former);
+  if (lacks_voters) {
+    // The next election can make another plan, such as a recovery.
+    if (!step.due(failover.state_since + kAnswerLimit)) return;
+    return give_up(step, p, Event::failover_abort_no_good_slave, "too few of the group's voters can be reached");
   }
   const size_t awaited = send_fences(step, p);
   if (!succession.record) succession.record = founding_record(step, p);
@@ -386,19 +396,14 @@ void Fencing::promote(Step& step, MonitoredPrimary& p, Node& node) {
   const Succession& succession = *failover.succession;
   failover.promoted = &node;
   if (succession.successor != node.address) step.notify(Event::selected_slave, p, node);
-  std::optional<PendingOrder>& pending = FailoverWriter::candidacy(p).pending_order;
-  const Nanos timeout = p.election_timeout(step.timings);
   // If the successor is behind after all, this failover confirms the primary, and an order gets one more attempt.
   if (failover.is_forced() && failover.cause != ElectionCause::accepted_loss && &node == p.node.get()) {
     if (failover.cause == ElectionCause::ordered) {
-      pending = PendingOrder{.order = failover.order_given, .until = failover.started + timeout};
+      FailoverWriter::candidacy(p).pending_order =
+          PendingOrder{.order = failover.order_given, .until = failover.started + p.election_timeout(step.timings)};
     } else {
       step.notify(Event::failover_abort_coordinated, p, " the replica has not caught up");
     }
-  }
-  // A voter whose disk fails may be the only one with the newest data. It hands over as soon as another has caught up.
-  if (node.refuses_writes && !failover.is_forced() && has_writable_voter(p, *succession.record)) {
-    pending = PendingOrder{.until = step.now + timeout};
   }
   step.notify(Event::failover_state_send_slaveof_noone, p, node);
   repeat_order(step, p, node);

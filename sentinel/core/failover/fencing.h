@@ -20,6 +20,8 @@ class Fencing {
 
   // Returns whether an operator's order can be carried out now; the error is for the operator.
   static Result<> is_possible(const MonitoredPrimary& p, ElectionCause cause, const FailoverOrder& order);
+  // Returns whether the primary's disk is full, and a voter with a good one could take over.
+  static bool can_relieve_full_disk(const MonitoredPrimary& p);
 
   // The election is won.
   static void begin(Step& step, MonitoredPrimary& p);

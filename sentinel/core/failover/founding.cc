@@ -7,6 +7,7 @@
 #include <set>
 #include <vector>
 
+#include "sentinel/core/failover/recovery.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/monitored/strict_keepers.h"
 
@@ -196,12 +197,6 @@ bool needs_rebuild(Step& step, const MonitoredPrimary& p) {
          has_lost_its_keepers(step, p, *newest_known_record(p));
 }
 
-bool lacks_voters_to_rebuild(const MonitoredPrimary& p) {
-  if (!is_protected(p)) return false;
-  const LastRecords* last = newest_last_records(p);
-  return last == nullptr || unreachable_voters(p, *last) > 0;
-}
-
 // A sentinel that took no part could still perform a plain failover, and a node that has not answered may know a record.
 std::string missing_to_begin(Step& step, const MonitoredPrimary& p) {
   std::vector<std::string> missing;
@@ -235,17 +230,12 @@ std::string missing_to_begin(Step& step, const MonitoredPrimary& p) {
 }
 
 std::string missing_to_rebuild(const MonitoredPrimary& p) {
-  const std::string remedy = fmt::format("SENTINEL FAILOVER {} TO ip port ACCEPT-LOSS", p.name);
   const LastRecords* last = newest_last_records(p);
-  if (last == nullptr) {
-    return "the record cannot be rebuilt, because no reachable node remembers it: start the last primary, or use " +
-           remedy;
-  }
+  if (last == nullptr) return "the record cannot be rebuilt, because no reachable node remembers it";
   if (const size_t absent = unreachable_voters(p, *last); absent > 0) {
     return fmt::format(
-        "rebuilding the record needs all {} voters, and {} of them are unreachable, replaced or of an older "
-        "version: start them, or use {}",
-        voters_to_fence(p, *last).size(), absent, remedy);
+        "rebuilding the record needs all {} voters, and {} of them are unreachable, replaced or of an older version",
+        voters_to_fence(p, *last).size(), absent);
   }
   const auto peers = std::ranges::count_if(p.peers, [](const auto& entry) {
     return entry.second.peer->reachable() && !entry.second.s_down && entry.second.peer->knows_generations;
@@ -271,8 +261,10 @@ std::optional<Succession> plan_succession(Step& step, const MonitoredPrimary& p,
   const bool stranded = p.is_strict() && is_stranded(votes) && !begins_strict_mode(p);
   const bool rebuilds = (stranded || needs_rebuild(step, p)) && missing_to_rebuild(p).empty();
   if (in_force != nullptr && !(rebuilds && highest > in_force->generation)) {
-    return Succession{.record = GroupRecord{epoch, 0, in_force->voters, in_force->keepers, in_force->generation},
-                      .generation = in_force->generation};
+    const GroupRecord same{epoch, 0, in_force->voters, in_force->keepers, in_force->generation};
+    if (recovered_record(step, p, same))
+      return Succession{.basis = Basis::recovery, .former = same, .generation = same.generation};
+    return Succession{.record = same, .generation = same.generation};
   }
   if (rebuilds) {
     if (electors.upgraded.size() < sentinels_needed(*newest_last_records(p))) return std::nullopt;
@@ -294,6 +286,10 @@ Node* designated_primary(const MonitoredPrimary& p) {
 }
 
 bool is_fenced_for_founding(Step& step, const MonitoredPrimary& p, const Node& node) {
+  if (const std::optional<GroupRecord>& former = p.failover->succession->former) {
+    const auto record = recovered_record(step, p, *former);
+    return record && record->has_voter(node.info.strict->copy);
+  }
   if (p.failover->succession->basis == Basis::rebuild) {
     // Unless all voters are there, none is fenced: they may still be serving.
     const LastRecords* last = newest_last_records(p);
@@ -315,6 +311,15 @@ bool is_catching_up(Step& step, const MonitoredPrimary& p, const Node& node) {
 
 std::optional<GroupRecord> founding_record(Step& step, const MonitoredPrimary& p) {
   const Succession& succession = *p.failover->succession;
+  if (succession.former) {
+    auto record = recovered_record(step, p, *succession.former);
+    for_each_member(p, [&](const Node& node) {
+      const bool is_back =
+          record && can_be_fenced(node) && !is_twin(p, node) && record->has_voter(node.info.strict->copy);
+      if (is_back && !is_fenced_and_informed(p, node)) record.reset();
+    });
+    return record;
+  }
   std::vector<RunId> voters;
   if (succession.basis != Basis::rebuild) {
     voters = voters_in_sync(step, p);

@@ -4,8 +4,9 @@
 //   rebuild  Most keepers are gone. Once every voter of the newest records that a node remembers is fenced, no newer record
 //            can be hidden, and the failover continues with those voters.
 //   loss     An operator has ordered ACCEPT-LOSS. The voters are chosen as for the first record.
+//   recovery Stand-ins replace the voters that have lost their votes (recovery.h), once all that are back are fenced.
 //
-// The sentinels that have elected the leader become the keepers. The record starts a new generation, so that the old keepers
+// Except in a recovery, the sentinels that have elected the leader become the keepers. The record starts a new generation, so that the old keepers
 // cannot fence its voters if they return.
 #pragma once
 
@@ -30,8 +31,6 @@ const GroupRecord* newest_known_record(const MonitoredPrimary& p);
 bool begins_strict_mode(const MonitoredPrimary& p);
 // Returns whether the record is unknown, has lost its keepers, or was superseded by a rebuild that did not finish.
 bool needs_rebuild(Step& step, const MonitoredPrimary& p);
-// Returns whether the group has had a record, and the reachable nodes are too few to rebuild it.
-bool lacks_voters_to_rebuild(const MonitoredPrimary& p);
 
 // Return what prevents the first record, or a rebuild, in words for operators; "" if nothing does.
 std::string missing_to_begin(Step& step, const MonitoredPrimary& p);
@@ -41,7 +40,7 @@ std::string missing_to_rebuild(const MonitoredPrimary& p);
 std::optional<Succession> plan_succession(Step& step, const MonitoredPrimary& p, std::span<const RecordVote> votes);
 
 // --- While the failover has no record yet.
-// Returns the node that is to be the primary, or null in a rebuild, where the positions decide.
+// Returns the node that is to be the primary, or null if the positions decide.
 Node* designated_primary(const MonitoredPrimary& p);
 // Returns whether it is time to fence this node.
 bool is_fenced_for_founding(Step& step, const MonitoredPrimary& p, const Node& node);

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "sentinel/core/failover/failover_writer.h"
-#include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/observation/affiliation.h"
 #include "sentinel/core/observation/hearsay.h"
 #include "sentinel/core/observation/node_observer.h"
@@ -32,12 +31,6 @@ bool is_urgent(const MonitoredPrimary& p, const Node& node) {
   return (node.role_reported == Role::primary && !is_detached(p, node)) || (p.joined && !node.info.link_up);
 }
 
-// Such a primary counts as down, but stays until a node with a working disk has followed it and become a voter.
-bool serves_with_full_disk(const MonitoredPrimary& p) {
-  const Node& node = *p.node;
-  return p.is_strict() && node.refuses_writes && can_be_fenced(node) && node.info.strict->serves();
-}
-
 }  // namespace
 
 // Waits for a while, because a newer configuration that has not reached us yet may be the cause. A node that reports to be
@@ -47,14 +40,12 @@ bool serves_with_full_disk(const MonitoredPrimary& p) {
 void RoleFixer::fix(Step& step, MonitoredPrimary& p) {
   if (p.failover->state != FailoverState::none) return;
   if (!p.is_strict() && p.decision.kind != Decision::Kind::keep) return;
-  const bool is_sane = p.looks_sane(step.now, step.timings);
-  if (!is_sane && !serves_with_full_disk(p)) return;
+  if (!p.looks_sane(step.now, step.timings)) return;
   for (auto& [address, node] : p.replicas) {
     Node& replica = *node;
     RoleChange& change = FailoverWriter::role_change(replica);
     std::optional<Instant>& misplaced_since = change.misplaced_since;
     if (!misplaced_since || !may_command(replica) || !replica.info_current || !p.can_be_followed_by(replica)) continue;
-    if (!is_sane && !replica.info.strict) continue;
     const bool as_primary = replica.role_reported == Role::primary;
     const Instant since = *misplaced_since;
     if (p.is_strict() && replica.info.strict) {  // the order has its epoch, so it cannot undo a newer one

@@ -22,15 +22,17 @@ RequestId RoleOrders::send(Step& step, const MonitoredPrimary& p, Node& node, En
     }
     if (!terms.branch.is_zero() && (terms.id || promotes)) group = std::make_shared<const GroupTerms>(std::move(terms));
   }
-  return connections_.send_after_save(step, node.command,
-                                      Request{.kind = Request::Kind::change_role,
-                                              .target = std::move(target),
-                                              .extras = extras,
-                                              .renames = p.settings.renames,
-                                              .strict = std::move(strict),
-                                              .group = std::move(group),
-                                              .already_primary = already_primary},
-                                      p.id);
+  // An epoch has one primary whatever this sentinel remembers, and writes are waiting for the voters to follow it.
+  const bool is_urgent = strict && !target.host.empty();
+  Request request{.kind = Request::Kind::change_role,
+                  .target = std::move(target),
+                  .extras = extras,
+                  .renames = p.settings.renames,
+                  .strict = std::move(strict),
+                  .group = std::move(group),
+                  .already_primary = already_primary};
+  return is_urgent ? connections_.send(step, node.command, std::move(request), p.id)
+                   : connections_.send_after_save(step, node.command, std::move(request), p.id);
 }
 
 RequestId RoleOrders::promote(Step& step, const MonitoredPrimary& p, Node& node) {

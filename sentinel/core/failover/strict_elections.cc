@@ -10,6 +10,7 @@
 #include "sentinel/core/failover/fencing.h"
 #include "sentinel/core/failover/founding.h"
 #include "sentinel/core/failover/record_keeping.h"
+#include "sentinel/core/failover/recovery.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/monitored/strict_keepers.h"
 
@@ -44,18 +45,12 @@ bool serves_latest_epoch(const MonitoredPrimary& p) {
          Epoch{info.strict->record->epoch} >= *p.config_epoch && highest_promise(p) <= *p.config_epoch;
 }
 
-// A successor with a full disk would count as down too, and the endless elections would stop the reads that still work.
-bool all_disks_fail(const MonitoredPrimary& p) {
-  const Node& node = *p.node;
-  return p.is_strict() && node.refuses_writes && can_be_fenced(node) && !has_writable_voter(p, *p.strict->record) &&
-         (!is_recent(p, node) || serves_latest_epoch(p));
-}
-
+// A primary with a full disk is reported as down, but it is only sick: it stays and serves reads unless another is better.
 std::optional<ElectionCause> cause_to_stand(Step& step, const MonitoredPrimary& p) {
-  if (p.o_down) return all_disks_fail(p) ? std::nullopt : std::optional(ElectionCause::down);
+  if (p.o_down && (!p.is_strict() || !p.node->responds())) return ElectionCause::down;
   if (begins_strict_mode(p)) return ElectionCause::strict_start;
   const Node& node = *p.node;
-  if (!p.is_strict() || node.s_down || !is_recent(p, node)) return std::nullopt;
+  if (!p.is_strict() || !node.responds() || !is_recent(p, node)) return std::nullopt;
   const std::optional<StrictInfo>& info = node.info.strict;
   if (!info || node.belongs_to_other_group || info->state == StrictInfo::State::starting ||
       !p.strict->record->has_voter(info->copy)) {
@@ -65,6 +60,7 @@ std::optional<ElectionCause> cause_to_stand(Step& step, const MonitoredPrimary& 
   if (info->state == StrictInfo::State::fenced && highest_promise(p) <= *p.config_epoch)
     return ElectionCause::not_serving;
   if (!serves_latest_epoch(p)) return ElectionCause::unfinished_epoch;
+  if (p.o_down && Fencing::can_relieve_full_disk(p)) return ElectionCause::sick;
   // The published record has its keepers, but the primary waits in vain for those of the record before it.
   const bool is_stuck = info->last_records && has_lost_its_keepers(step, p, info->last_records->in_force) &&
                         !has_lost_its_keepers(step, p, *p.strict->record);
@@ -76,7 +72,7 @@ void add(std::string& text, std::string_view more) {
   text += more;
 }
 
-// Names the voters that are running but may be waiting for their disks, and the remedy. Returns "" if there are none.
+// Names the voters that are running but may be waiting for their disks. Returns "" if there are none.
 std::string voters_without_disks(const MonitoredPrimary& p, const GroupRecord& record) {
   std::string text;
   for (const auto& [address, replica] : p.replicas) {
@@ -89,19 +85,20 @@ std::string voters_without_disks(const MonitoredPrimary& p, const GroupRecord& r
       add(text, fmt::format("{} is connected but silent, so its disk may hang", address_text(address)));
     }
   }
-  if (text.empty()) return text;
-  return fmt::format(
-      "{}; bring back that disk or the primary, or risk the last writes with SENTINEL FAILOVER {} TO ip port ACCEPT-LOSS",
-      text, p.name);
+  return text;
 }
 
-std::string missing_voters(const MonitoredPrimary& p) {
+std::string missing_voters(Step& step, const MonitoredPrimary& p) {
   if (!p.is_strict()) return {};
-  const GroupRecord& record = *p.strict->record;
-  const size_t voters = reachable_voters(p, record), fences = fences_needed(record.voters.size());
-  if (voters >= fences) return {};
+  const GroupRecord& record = *newest_known_record(p);
+  const auto recovery = recovery_of(p, record);
+  if (!recovery || recovered_record(step, p, record)) return {};
+  const size_t all = record.voters.size(), voters = reachable_voters(p, record);
   std::string text =
-      fmt::format("{} of the {} voters can be reached, and {} are needed", voters, record.voters.size(), fences);
+      recovery->back == voters
+          ? fmt::format("{} of the {} voters can be reached, and {} are needed", voters, all, fences_needed(all))
+          : fmt::format("{} of the {} voters are back, but {} of them may have lost unsynced writes in a crash",
+                        recovery->back, all, recovery->back - voters);
   add(text, voters_without_disks(p, record));
   for (const auto& [address, replica] : p.replicas) {
     const auto rival = can_be_fenced(*replica) ? p.strict->claims.rival_of(address, presence_in(p)) : std::nullopt;
@@ -190,9 +187,10 @@ bool consider_strict_election(Step& step, MonitoredPrimary& p) {
     }
   }
   keeper_id(step, p);
+  watch_recovery(step, p);
   if (at_work) {
-    // A voter may fail only when it is fenced, and the leader then waits for it until the election times out.
-    if (std::string voters = missing_voters(p); !voters.empty() && strict.missing.empty()) {
+    // A voter may fail only when it is fenced.
+    if (std::string voters = missing_voters(step, p); !voters.empty() && strict.missing.empty()) {
       note_missing(step, p, std::move(voters), kOldRecord);
     }
     return stop_waiting(p), true;
@@ -203,7 +201,8 @@ bool consider_strict_election(Step& step, MonitoredPrimary& p) {
   const std::string obstacle = wants_rebuild ? missing_to_rebuild(p) : "";
   const bool rebuilds = wants_rebuild && obstacle.empty();
   if (rebuilds && !cause) cause = ElectionCause::rebuild;
-  std::string missing = begins ? missing_to_begin(step, p) : !cause ? "" : missing_voters(p);
+  std::string missing = begins ? missing_to_begin(step, p) : !cause ? "" : missing_voters(step, p);
+  const bool has_voters = missing.empty();
   if (!begins) add(missing, missing_keepers(p));
   if (!missing.empty()) add(missing, obstacle);
   const bool is_urgent = cause && !begins && !rebuilds;
@@ -217,10 +216,10 @@ bool consider_strict_election(Step& step, MonitoredPrimary& p) {
   if (candidacy.pending_order) return repeat_order(step, p), true;
   const bool is_ready = rebuilds || strict.missing.empty();
   if (!is_ready) {
-    // Our record may be an old one, and the one in force ask for less. Without keepers, an attempt would only delay
-    // the sentinels that can rebuild the record.
-    const bool may_try = !begins && p.is_strict() && reachable_voters(p, *strict.record) > 0 &&
-                         !has_lost_its_keepers(step, p, *newest_known_record(p));
+    // The keepers may only seem to be missing, because they know the primary at another address. If they are gone, an
+    // attempt would only delay the sentinels that can rebuild the record.
+    const bool may_try =
+        !begins && p.is_strict() && has_voters && !has_lost_its_keepers(step, p, *newest_known_record(p));
     const Instant earliest = std::max(*strict.missing_since + kOldRecord, candidacy.needs_replica_until);
     if (!may_try || !step.due(earliest)) return stop_waiting(p), true;
   }

@@ -114,13 +114,14 @@ struct Node {
 
   WrittenBy<RoleChange, FailoverWriter> role_change;
 
+  enum class Disk : uint8_t { ok, sick, full };  // A sick disk is slow or hangs.
+  Disk disk() const { return refuses_writes ? Disk::full : info.waits.disk_is_sick() ? Disk::sick : Disk::ok; }
+  bool has_bad_disk() const { return disk() != Disk::ok; }
   // Returns whether the node can be made a replica now. It must not while its disk fails: redis-server exits when a write
   // from its primary reaches it then, and its data is lost.
-  bool can_follow() const { return info.strict ? responds() : !s_down && !refuses_writes; }
-  // Returns whether the node obeys orders. One whose disk fails counts as down, but still does.
-  bool responds() const { return !s_down || (refuses_writes && command.up()); }
-  // Returns whether its disk is full, hangs or is slow.
-  bool has_bad_disk() const { return refuses_writes || info.waits.disk_is_sick(); }
+  bool can_follow() const { return info.strict ? responds() : !s_down && disk() != Disk::full; }
+  // Returns whether the node obeys orders. One whose disk is full is reported as down, but still does.
+  bool responds() const { return !s_down || (disk() == Disk::full && command.up()); }
   // Returns whether another process has been seen there since.
   bool is_new_since(Instant when) const { return other_process_at && *other_process_at >= when; }
   bool is_on_this_host() const { return is_loopback(address.host) || command.local_ip == address.host; }

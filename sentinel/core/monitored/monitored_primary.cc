@@ -474,8 +474,9 @@ bool MonitoredPrimary::quiet() const {
 }
 
 bool MonitoredPrimary::looks_sane(Instant now, const Timings& timings) const {
-  return !node->s_down && !o_down && !node->belongs_to_other_group && node->role_reported == Role::primary &&
-         node->info_at && now - *node->info_at < 2 * timings.info_period;
+  const bool is_up = is_strict() ? node->responds() : !node->s_down && !o_down;
+  return is_up && !node->belongs_to_other_group && node->role_reported == Role::primary && node->info_at &&
+         now - *node->info_at < 2 * timings.info_period;
 }
 
 }  // namespace holdfast::sentinel

@@ -1,7 +1,5 @@
 #include "sentinel/core/monitored/strict_copies.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <set>
 #include <string_view>
@@ -35,37 +33,12 @@ std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const N
                             const GroupRecord& record) {
   if (&node == chosen) return "chosen";
   if (const std::string_view why = why_unreachable(node); !why.empty()) return why;
-  if (!counts(p, node, record)) return node.is_follower ? "follower" : "no-voter";
+  if (!counts(p, node, record)) {
+    if (node.is_follower) return "follower";
+    return node.info.strict && !node.info.strict->former_copies.empty() ? "lost-vote" : "no-voter";
+  }
   if (chosen == nullptr || !chosen->info.strict) return "suitable";
   return why_outranked(as_last_reported(p, node), as_last_reported(p, *chosen));
-}
-
-bool has_writes_of(const NodeInfo& own, const NodeInfo& other) {
-  const History& theirs = other.member->identity.history;
-  return (other.keys == 0 && theirs.written == 0) || own.member->identity.history.descends_from(theirs);
-}
-
-// A crash loses a voter's position, and offsets alone would favor a replaced primary with uncommitted writes.
-bool is_as_new_as(const NodeInfo& own, const NodeInfo& other) {
-  return has_writes_of(own, other) ||
-         (!has_writes_of(other, own) && own.member->identity.epoch > other.member->identity.epoch);
-}
-
-// Returns the reachable member with the newest data, or null if the members cannot be compared yet.
-const Node* newest_reachable_member(const MonitoredPrimary& p) {
-  std::vector<const Node*> members;
-  bool comparable = true;
-  for_each_member(p, [&](const Node& node) {
-    if (node.is_follower || node.belongs_to_other_group || !node.command.up() || !node.responds()) return;
-    comparable &= node.info_current && !node.info.loading && node.info.member;
-    members.push_back(&node);
-  });
-  if (!comparable) return nullptr;
-  const auto newest = std::ranges::find_if(members, [&](const Node* node) {
-    return can_be_fenced(*node) && node->info.strict->votes && !is_twin(p, *node) &&
-           std::ranges::all_of(members, [&](const Node* other) { return is_as_new_as(node->info, other->info); });
-  });
-  return newest == members.end() ? nullptr : *newest;
 }
 
 }  // namespace
@@ -80,10 +53,10 @@ bool cannot_save_promises(const Node& node) {
 
 bool can_be_fenced(const Node& node) { return reports_voter_id(node) && why_unreachable(node).empty(); }
 
-bool has_writable_voter(const MonitoredPrimary& p, const GroupRecord& record) {
+bool has_loading_member(const MonitoredPrimary& p) {
   bool found = false;
-  for_each_member(
-      p, [&](const Node& node) { found |= can_be_fenced(node) && counts(p, node, record) && !node.refuses_writes; });
+  for_each_member(p,
+                  [&](const Node& node) { found |= reports_voter_id(node) && !node.is_follower && node.info.loading; });
   return found;
 }
 
@@ -145,15 +118,6 @@ const Node* next_in_strict_mode(const MonitoredPrimary& p) {
     if (best == nullptr || outranks(as_last_reported(p, *replica), as_last_reported(p, *best))) best = replica.get();
   }
   return left.size() >= fences_needed(record.voters.size()) ? best : nullptr;
-}
-
-std::string advice_without_voters(const MonitoredPrimary& p) {
-  const Node* newest = newest_reachable_member(p);
-  return fmt::format(
-      "A node can lose its vote in a crash. Start all nodes that you can, and wait until they have loaded their data. If "
-      "the group still waits, promote the reachable node with the newest data, which discards any writes that it is "
-      "missing: SENTINEL FAILOVER {} TO {} ACCEPT-LOSS",
-      p.name, newest == nullptr ? "ip port" : fmt::format("{} {}", newest->address.host, newest->address.port));
 }
 
 std::vector<CandidateVerdict> judge_copies(const MonitoredPrimary& p, const Node* chosen) {

@@ -22,8 +22,7 @@ void for_each_member(const MonitoredPrimary& p, const Visit& visit) {
 // Returns whether the node belongs to the group, and has reported its voter ID on the present connection.
 bool reports_voter_id(const Node& node);
 bool can_be_fenced(const Node& node);
-// Returns whether a reachable voter's disk accepts writes.
-bool has_writable_voter(const MonitoredPrimary& p, const GroupRecord& record);
+bool has_loading_member(const MonitoredPrimary& p);
 // Returns whether this replica refuses to be fenced because its disk stalls, and that is more than a spike.
 bool cannot_save_promises(const Node& node);
 
@@ -45,9 +44,6 @@ Candidate voter_as_candidate(const MonitoredPrimary& p, const Node& node, DataPo
 
 // Returns the replica that would be promoted if the primary died now; null if too few voters or keepers are left.
 const Node* next_in_strict_mode(const MonitoredPrimary& p);
-
-// Returns what an operator can do if too few voters remain. It names the node with the newest data, if that is known.
-std::string advice_without_voters(const MonitoredPrimary& p);
 
 // Returns a verdict on each replica, sorted by address. `chosen` is the one to promote, or null.
 std::vector<CandidateVerdict> judge_copies(const MonitoredPrimary& p, const Node* chosen);

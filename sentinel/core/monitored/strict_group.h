@@ -12,6 +12,7 @@
 #include "common/time/clock.h"
 #include "sentinel/core/rules/voter_claims.h"
 #include "sentinel/model/actions.h"
+#include "sentinel/model/possible_loss.h"
 
 namespace holdfast::sentinel {
 
@@ -29,6 +30,10 @@ struct StrictGroup {
   std::string missing;  // what keeps the group from being served or failed over, in words; "": nothing
   std::optional<Instant> missing_since;
   bool missing_told = false;  // by an event
+
+  std::optional<Instant> majority_back_since;  // see failover/recovery.h
+  PossibleLoss loss{};                         // the last one that a node has reported
+  Epoch loss_told{};                           // Losses up to this epoch need no event.
 };
 
 // A copy of the data that this failover has fenced.
@@ -43,11 +48,12 @@ struct FencedCopy {
 // A failover from the primary of one epoch to that of another. Part of Failover.
 struct Succession {
   // Where the voters of the new epoch come from. All but `record` are explained in failover/founding.h.
-  enum class Basis : uint8_t { record, first, rebuild, loss };
+  enum class Basis : uint8_t { record, first, rebuild, loss, recovery };
   Basis basis = Basis::record;
-  std::optional<GroupRecord> record;  // of this epoch; empty until its voters are known
-  std::vector<RunId> keepers;         // of that record
-  uint64_t generation = 0;            // of that record
+  std::optional<GroupRecord> record;    // of this epoch; empty until its voters are known
+  std::optional<GroupRecord> former{};  // the one whose voters a recovery replaces
+  std::vector<RunId> keepers;           // of that record
+  uint64_t generation = 0;              // of that record
   std::optional<Instant> recorded_at;
   std::map<Endpoint, FencedCopy> copies;
   std::map<Endpoint, Instant> refused_at;  // the last FENCE

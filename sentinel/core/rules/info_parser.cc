@@ -90,6 +90,18 @@ void parse_strict_field(StrictInfo& info, std::string_view key, std::string_view
     info.generation = parse_uint64(value);
   } else if (key == "last_records") {
     info.last_records = parse_last_records(value);
+  } else if (key == "former_copies") {
+    for (const std::string_view word : split(value, ',')) {
+      if (const auto id = RunId::parse(word)) info.former_copies.push_back(*id);
+    }
+  } else if (key == "complete_until") {
+    info.complete_until = parse_int64(value).value_or(0);
+  } else if (key == "loss_epoch") {
+    info.loss.epoch = parse_uint64(value).value_or(0);
+  } else if (key == "loss_since") {
+    info.loss.since = parse_int64(value).value_or(0);
+  } else if (key == "loss_time") {
+    info.loss.time = parse_int64(value).value_or(0);
   }
 }
 

@@ -16,6 +16,7 @@
 #include "common/time/clock.h"
 #include "sentinel/core/rules/node_settings.h"
 #include "sentinel/core/rules/write_waits.h"
+#include "sentinel/model/possible_loss.h"
 
 namespace holdfast::sentinel {
 
@@ -34,6 +35,10 @@ struct StrictInfo {
   size_t voters = 0;                        // of the record in force
   std::optional<uint64_t> generation;       // empty for an older version, which accepts no scope in an order
   std::optional<LastRecords> last_records;  // of the last epoch in which this voter was the primary
+  // The node has the data files of these voters, without what they had not synced at `complete_until` (Unix seconds).
+  std::vector<RunId> former_copies;
+  int64_t complete_until = 0;
+  PossibleLoss loss;  // of the last recovery in which it stood in for them
 
   // Returns whether it is the primary of its record's epoch.
   bool serves() const {

@@ -1,5 +1,6 @@
 #include "sentinel/core/rules/voter_claims.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace holdfast::sentinel {
@@ -41,6 +42,12 @@ std::optional<Endpoint> VoterClaims::rival_of(const Endpoint& address, const Pre
     if (claim.owner ? claim.owner == at && presence != Presence::removed : presence == Presence::unreachable) return at;
   }
   return std::nullopt;
+}
+
+bool VoterClaims::is_claimed(const RunId& voter, const PresenceOf& presence_of) const {
+  return std::ranges::any_of(claims_, [&](const auto& entry) {
+    return entry.second.voter == voter && presence_of(entry.first) != Presence::removed;
+  });
 }
 
 bool VoterClaims::is_news(const Endpoint& address) { return !std::exchange(claims_.at(address).reported, true); }

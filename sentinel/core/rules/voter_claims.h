@@ -29,6 +29,8 @@ class VoterClaims {
 
   // Returns the address of another node that owns, or may own, the voter ID which this one has reported.
   std::optional<Endpoint> rival_of(const Endpoint& address, const PresenceOf& presence_of) const;
+  // Returns whether some address of the group has reported this voter ID, and nothing else since.
+  bool is_claimed(const RunId& voter, const PresenceOf& presence_of) const;
   // Returns true once for each process and ID. Requires a claim at this address.
   bool is_news(const Endpoint& address);
 

@@ -71,7 +71,12 @@ void GroupWorld::cut_power() {
   for (const size_t host : current) node(host).save();
   for (const size_t host : all_hosts()) stop_host(host, Crash::power);
   terms_.clients_idle = chance(0.6);
-  if (!shape_.strict || shape_.persistence != Persistence::aof_always) {
+  if (shape_.strict && shape_.persistence == Persistence::aof) {
+    // The group recovers by itself, from the newest disk.
+    const auto writes = [this](size_t host) { return writes_at(host).size(); };
+    const Writes newest = writes_at(std::ranges::max(main_.nodes, {}, writes));
+    std::erase_if(main_.promised, [&](uint64_t write) { return !newest.contains(write); });
+  } else if (!shape_.strict || shape_.persistence != Persistence::aof_always) {
     const bool waits_for_replicas = terms_.clients_idle || shape_.joined || shape_.strict;
     main_.promised = common_writes(waits_for_replicas ? replicas() : main_.nodes);
     terms_.may_need_accept_loss = true;
@@ -234,10 +239,14 @@ void GroupWorld::one_fault() {
   switch (random().below(9)) {
     case 0:
     case 1:
-      // Strict mode does not cover overlapping crashes of voters whose data is only in memory.
-      if (!node(host).up || (shape_.strict && (shape_.persistence != Persistence::aof_always || !node(host).is_kept())))
-        return;
-      kill(host, chance(0.3) ? Crash::power : Crash::killed);
+      // Strict mode does not cover overlapping crashes in which voters lose writes.
+      if (!node(host).up) return;
+      if (shape_.strict && (shape_.persistence != Persistence::aof_always || !node(host).is_kept())) {
+        if (!node(host).survives_kill()) return;
+        kill(host);
+      } else {
+        kill(host, chance(0.3) ? Crash::power : Crash::killed);
+      }
       if (!shape_.strict && host == primary_ && chance(0.3)) node(host).wipe();
       return node(host).restart_after(events(), between(10, 6000), [this, host] { node(host).start(); });
     case 2:

@@ -51,6 +51,7 @@ class Aof {
 
   const Dataset& entries() const { return entries_; }
   const Place& on_disk() const { return synced_.place; }
+  const Place& written() const { return written_.place; }
   size_t synced_entries() const { return synced_.entries; }
   bool rewriting() const { return rewrite_ != 0; }
 

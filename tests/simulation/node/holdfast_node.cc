@@ -120,6 +120,7 @@ void HoldfastNode::crash(Crash how, bool with_host) {
   if (!with_host) world_.server_vanished(*this);
   clients.clear();
   if (disk_.aof) disk_.aof->crash(how == Crash::power);
+  if (how == Crash::power) memory_.erase();
 }
 
 void HoldfastNode::set_strict(bool on) {
@@ -168,7 +169,7 @@ void HoldfastNode::end_turn() {
 
 // A client whose write would be delayed tries again later.
 bool HoldfastNode::takes_writes() {
-  if (!is_running(world_.now()) || role().is_replica() || is_paused()) return false;
+  if (!is_running(world_.now()) || role().is_replica() || is_paused() || running_->aof_has_failed) return false;
   const node::WriteStatus status = role().write_status(world_.now());
   return !status.refused() && !status.has(node::Obstacle::fenced, node::Obstacle::draining);
 }

@@ -23,6 +23,7 @@
 #include "tests/simulation/node/links_to_replicas.h"
 #include "tests/simulation/node/node_fault.h"
 #include "tests/simulation/sentinel/server.h"
+#include "tests/support/fake_boot_memory.h"
 #include "tests/support/faulty_file_system.h"
 #include "tests/support/memory_state_store.h"
 
@@ -72,6 +73,10 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   void set_strict(bool on);  // CONFIG SET strict-mode
   void save();               // SAVE, or an fsync of the AOF
   void wipe();               // deletes everything but the config file of a node that is down
+  // The AOF takes no write until then, and the node continues from memory.
+  void block_writes(Nanos duration);
+  // The AOF fails at its next write, and so does the state file, until there is room again.
+  void set_disk_full(bool full);
   void run_slow_command(Nanos duration);
   // Runs the WaitMeter until this process ends. It is off at first, because its samples would slow down every history.
   void measure_waits();
@@ -84,6 +89,7 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   // --- The state. Most of it exists only while the node is up.
   std::string name() const { return "n" + std::to_string(host); }
   Disk& disk() { return disk_; }
+  const Disk& disk() const { return disk_; }
   node::ReplicationConfig& config() { return config_; }
   bool is_stranger() const { return group != 0; }
   bool is_strict_member() const { return up && !is_stranger() && role().strict().on(); }
@@ -98,6 +104,9 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   std::optional<DataPosition> position_on_disk() const;
   const std::optional<node::VoterState>& saved_voter() const;  // in the state file
   bool is_kept() const { return position_on_disk().has_value(); }
+  // Returns whether the AOF has been written up to the last change, and boot memory has this voter's promises.
+  bool survives_kill() const;
+  test::FakeBootMemory& memory() { return memory_; }
   bool follows_over(Connection connection) const { return up && running_->link.uses(connection); }
   std::string info() const;
   std::string summary() const;  // for the report of a failure
@@ -153,6 +162,8 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
 
     int64_t recorded = 0;  // the offset that the AOF was last given
     bool records = false;  // this turn gives it the current one
+    Instant writes_blocked_until{};
+    bool aof_has_failed = false;
 
     std::optional<node::WaitMeter> meter;
     node::PendingWork syncs;
@@ -176,6 +187,10 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   size_t disown_writes() override { return disconnect_waiting(); }
   std::optional<int64_t> durable_replication_offset() const override;
   int64_t recorded_replication_offset() const override { return disk_.aof ? disk_.aof->on_disk().recorded : 0; }
+  std::optional<int64_t> flushed_replication_offset() const override {
+    return running_->records ? std::nullopt : std::optional(fault_->flushed(*this, running_->recorded));
+  }
+  node::BootMemory* boot_memory() override { return &memory_; }
   void record_position() override { running_->records |= fault_->records_position(); }
   void wait_for_copies(bool on) override;
   void copies_have(int64_t offset) override;
@@ -258,6 +273,7 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   SeededRandom random_{0};
   test::FaultyFileSystem files_;  // the machines use it only for the files of earlier versions
   Disk disk_;
+  test::FakeBootMemory memory_;
   std::unique_ptr<Running> running_;
 
   // The state file as it was last parsed.

@@ -127,6 +127,7 @@ void LinkToPrimary::acknowledge_batch() {
 }
 
 void LinkToPrimary::end_turn() {
+  acknowledge_batch();
   if (!asked_commit_ && streaming() && node_.commits().wanted()) perform(action::Acknowledge{});
 }
 

@@ -16,6 +16,8 @@ using sentinel::Reply;
 
 namespace {
 
+constexpr std::string_view kFullDiskError = "MISCONF Errors writing to the AOF file: No space left on device";
+
 // Returns a client ID that no replica's connection has.
 uint64_t connection_of(const ClientLink& client) {
   return ((client.sentinel + 1) << 48) | (client.incarnation << 32) | client.link;
@@ -33,6 +35,7 @@ std::vector<Reply> HoldfastNode::serve(const ClientLink& client, const sentinel:
   running_->sentinels_heard[connection_of(client)] = world_.now();
   std::vector<Reply> replies, executed;
   if (request.kind == sentinel::Request::Kind::ping) {
+    if (running_->aof_has_failed) return {Reply::error(std::string(kFullDiskError))};
     if (running_->meter && running_->meter->waits().disk_hangs) return {Reply::error(std::string(kHungDiskError))};
     replies.push_back(role().recovering() && !role().needs_pong() ? Reply::error("LOADING") : Reply::status("PONG"));
     return replies;
@@ -57,6 +60,7 @@ std::vector<Reply> HoldfastNode::serve(const ClientLink& client, const sentinel:
 Reply HoldfastNode::run_command(const ClientLink& client, const Words& words) {
   const std::string& command = words[0];
   if (command == "INFO") return Reply::bulk(info());
+  if (command == "PUBLISH" && running_->aof_has_failed) return Reply::error(std::string(kFullDiskError));
   if (command == "PUBLISH") return publish_hello(client, words[2]);
   if (command == "ROLE") return role_reply();
   if (command == "SLAVEOF") return slaveof(client, words);

@@ -16,6 +16,7 @@ void HoldfastNode::Disk::replace_data(const Snapshot& snapshot, node::DataOrigin
 void HoldfastNode::wipe() {
   world_.note("{} loses its directory", name());
   disk_.states.files.clear();
+  disk_.states.full = false;
   disk_.replace_data({}, node::DataOrigin::own);
   late_order.reset();
 }
@@ -46,7 +47,15 @@ Nanos HoldfastNode::sync_delay() {
 // Syncs overlap, and they complete even while the process is stalled.
 void HoldfastNode::flush_aof() {
   if (std::exchange(running_->records, false)) running_->recorded = stream().offset();
-  const auto version = disk_.aof ? disk_.aof->append(entries(), place()) : std::nullopt;
+  if (!disk_.aof || world_.now() < running_->writes_blocked_until) return;
+  const bool fails =
+      disk_.states.full && !disk_.aof->rewriting() && running_->recorded != disk_.aof->written().recorded;
+  if (std::exchange(running_->aof_has_failed, fails) != fails) {
+    world_.note("the AOF of {} {}", name(), fails ? "has no room" : "is written again");
+    if (fails) disconnect_waiting();
+    aof_synced();
+  }
+  const auto version = fails ? std::nullopt : disk_.aof->append(entries(), place());
   if (!version) return;
   world_.events().after(sync_delay(),
                         [this, meant = incarnation, version = *version, number = ++running_->syncs.requested] {
@@ -58,6 +67,22 @@ void HoldfastNode::flush_aof() {
                             end_turn();
                           });
                         });
+}
+
+void HoldfastNode::block_writes(Nanos duration) {
+  running_->writes_blocked_until = world_.now() + duration;
+  in_turn_after(duration, [] {});
+}
+
+void HoldfastNode::set_disk_full(bool full) {
+  disk_.states.full = full;
+  if (up) in_turn_after(Nanos(0), [] {});
+}
+
+bool HoldfastNode::survives_kill() const {
+  if (!is_strict_member() || !disk_.aof || disk_.aof->rewriting() || disk_.states.full || !memory_.record) return false;
+  return disk_.aof->written().recorded >= memory_.record->number &&
+         std::ranges::any_of(disk_.states.files, [&](const auto& file) { return file.second.contains(copy().view()); });
 }
 
 void HoldfastNode::measure_waits() {
@@ -113,7 +138,8 @@ std::optional<node::RoleHost::AofProgress> HoldfastNode::aof_progress() const {
 }
 
 std::optional<int64_t> HoldfastNode::durable_replication_offset() const {
-  const bool whole = disk_.aof && !disk_.aof->rewriting() && role().state() != node::RoleState::loading;
+  const bool whole =
+      disk_.aof && !disk_.aof->rewriting() && !running_->aof_has_failed && role().state() != node::RoleState::loading;
   return fault_->durable(whole ? std::optional(disk_.aof->on_disk().offset) : std::nullopt, running_->stream.offset());
 }
 

@@ -32,6 +32,7 @@ class NodeFault {
   virtual node::ProtocolReply obey(HoldfastNode& node, const Words& words);
   virtual uint64_t seed_of_voter_id(HoldfastNode&, uint64_t seed) { return seed; }
   virtual std::optional<int64_t> durable(std::optional<int64_t> offset, int64_t /*stream_end*/) { return offset; }
+  virtual int64_t flushed(const HoldfastNode&, int64_t offset) { return offset; }
 
   // Their outputs.
   virtual int64_t committed(HoldfastNode&, int64_t offset) { return offset; }

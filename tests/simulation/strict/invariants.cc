@@ -4,9 +4,10 @@
 
 #include <algorithm>
 
+#include "common/base/text.h"
 #include "common/quorum/majority.h"
 #include "sentinel/core/rules/keeper_id.h"
-#include "tests/simulation/node/holdfast_node.h"
+#include "tests/simulation/node/node_world.h"
 
 namespace holdfast::simulation {
 
@@ -39,6 +40,34 @@ void Invariants::check_copy(const HoldfastNode& node) {
   }
 }
 
+void Invariants::forfeits(const Dataset& before, const Dataset& on_disk) {
+  for (auto lost = std::ranges::mismatch(before, on_disk).in1; lost != before.end(); ++lost)
+    forfeited_.emplace(lost->epoch, lost->write, lost->end);
+}
+
+void Invariants::restarted(const HoldfastNode& node, const RunId& before) {
+  if (node.copy() == before) return;
+  Copy& copy = copies_[node.copy()];
+  copy.former_ids = copies_[before].former_ids;
+  copy.former_ids.insert(before);
+  copy.started_at = node.world().now();
+}
+
+void Invariants::reports(const HoldfastNode& node) {
+  constexpr std::string_view kField = "strict_loss_epoch:";
+  const std::string info = node.role().strict().info();
+  const size_t at = info.find(kField);
+  if (at == std::string::npos) return;
+  const std::string_view rest = std::string_view(info).substr(at + kField.size());
+  reported_loss_ = std::max(reported_loss_, parse_uint64(rest.substr(0, rest.find('\r'))).value_or(0));
+}
+
+bool Invariants::has_committed(const Dataset& data, const Dataset& committed) const {
+  return std::all_of(std::ranges::mismatch(committed, data).in1, committed.end(), [&](const Entry& lost) {
+    return lost.epoch < reported_loss_ && forfeited_.contains({lost.epoch, lost.write, lost.end});
+  });
+}
+
 // A kept copy may be fenced again after a restart, without the end that it had not counted for.
 void Invariants::fenced(const RunId& copy, uint64_t epoch, const DataPosition& at) { copies_[copy].fenced[epoch] = at; }
 
@@ -63,7 +92,7 @@ void Invariants::begins(const HoldfastNode& primary, const DataPosition& positio
   const uint64_t epoch = record.epoch;
   if (epochs_.contains(epoch)) return fail_(fmt::format("epoch {} has two primaries", epoch));
   for (const auto& [earlier, facts] : epochs_) {  // a late order may begin an epoch behind a later one
-    if (earlier < epoch && !begins_with(primary.entries(), facts.committed)) {
+    if (earlier < epoch && !has_committed(primary.entries(), facts.committed)) {
       return fail_(fmt::format("epoch {} lacks what was committed in epoch {}", epoch, earlier));
     }
   }
@@ -75,12 +104,26 @@ void Invariants::begins(const HoldfastNode& primary, const DataPosition& positio
   if (static_cast<size_t>(covered) < fences_needed(record.voters.size())) {
     fail_(fmt::format("epoch {} begins with the data of only {} fenced voters", epoch, covered));
   }
-  check_voters(record, position);
+  check_voters(record, position, primary.world().now());
   in_force(record);
   epochs_[epoch].began_with = primary.entries();
 }
 
-void Invariants::check_voters(const GroupRecord& record, const DataPosition& position) {
+void Invariants::check_recovery(const GroupRecord& record, const GroupRecord& former, const DataPosition& position,
+                                Instant now) {
+  ++recoveries_;
+  bool has_all = true, has_waited = false;
+  for (const RunId& voter : record.voters) {
+    const Copy& copy = copies_[voter];
+    has_all &= copy.fenced.contains(record.epoch);
+    has_waited |= !former.has_voter(voter) && now - copy.started_at >= kNewestDataTimeout;
+    if (copy.fenced.contains(record.epoch) && copy.fenced.at(record.epoch) > position)
+      fail_(fmt::format("the recovery in epoch {} passes over newer data", record.epoch));
+  }
+  if (!has_all && !has_waited) fail_(fmt::format("the recovery in epoch {} has not waited for a voter", record.epoch));
+}
+
+void Invariants::check_voters(const GroupRecord& record, const DataPosition& position, Instant now) {
   const uint64_t epoch = record.epoch;
   // The voters may have been fenced in an earlier epoch, whose leader did not finish.
   const auto is_in_sync = [&](const RunId& voter) {
@@ -92,7 +135,9 @@ void Invariants::check_voters(const GroupRecord& record, const DataPosition& pos
     return;
   }
   if (record.generation != epoch) {
-    if (!continues_newest(record)) fail_(fmt::format("epoch {} has the voters of an old record", epoch));
+    const GroupRecord* former = predecessor_of(record);
+    if (former == nullptr) return fail_(fmt::format("epoch {} has the voters of an old record", epoch));
+    if (former->voters != record.voters) check_recovery(record, *former, position, now);
     return;
   }
   const auto earlier = std::make_reverse_iterator(records_.lower_bound(version_of(record)));
@@ -114,7 +159,7 @@ void Invariants::commits(const HoldfastNode& primary, int64_t offset) {
   const size_t entries = entries_up_to(primary.entries(), offset);
   while (committed.size() < entries) committed.push_back(primary.entries()[committed.size()]);
   for (auto later = epochs_.upper_bound(record.epoch); later != epochs_.end(); ++later) {
-    if (begins_with(later->second.began_with, committed)) continue;
+    if (has_committed(later->second.began_with, committed)) continue;
     return fail_(fmt::format("epoch {} commits what epoch {} lacks", record.epoch, later->first));
   }
   check_held(primary, record, offset);
@@ -143,12 +188,13 @@ void Invariants::in_force(const GroupRecord& record) {
 
 bool Invariants::has_all_committed(const HoldfastNode& node) const {
   return std::ranges::all_of(epochs_,
-                             [&](const auto& epoch) { return begins_with(node.entries(), epoch.second.committed); });
+                             [&](const auto& epoch) { return has_committed(node.entries(), epoch.second.committed); });
 }
 
 void Invariants::check_in_the_end(const HoldfastNode& primary) {
   for (const auto& [epoch, facts] : epochs_) {
-    if (!begins_with(primary.entries(), facts.committed)) fail_(fmt::format("what epoch {} committed is gone", epoch));
+    if (!has_committed(primary.entries(), facts.committed))
+      fail_(fmt::format("what epoch {} committed is gone", epoch));
   }
 }
 
@@ -192,16 +238,25 @@ bool Invariants::has_majority(const GroupRecord& record) const {
   return static_cast<size_t>(saved) >= majority_of(record.keepers.size());
 }
 
-// Returns whether the voters are those of the newest record that was in force before this epoch, or of a later
-// one. A primary commits under a record from the moment that it publishes it, so no keeper needs to have saved that one.
-bool Invariants::continues_newest(const GroupRecord& record) const {
+// Returns the record whose voters this one has, in person or by stand-ins, or null. It must be the newest that was in force
+// before this epoch, or a later one. A primary commits under a record from the moment that it publishes it, so no keeper
+// needs to have saved that one.
+const GroupRecord* Invariants::predecessor_of(const GroupRecord& record) {
+  const auto is_represented = [&](const RunId& former) {
+    return std::ranges::any_of(record.voters, [&](const RunId& voter) {
+      return voter == former || copies_[voter].former_ids.contains(former);
+    });
+  };
+  const GroupRecord* replaced = nullptr;
   for (auto each = std::make_reverse_iterator(records_.lower_bound(version_of(record))); each != records_.rend();
        ++each) {
     const GroupRecord& earlier = each->second.record;
-    if (earlier.voters == record.voters) return true;
-    if (has_majority(earlier)) return false;
+    if (earlier.voters == record.voters) return &earlier;
+    if (earlier.voters.size() == record.voters.size() && std::ranges::all_of(earlier.voters, is_represented))
+      replaced = &earlier;
+    if (has_majority(earlier)) return replaced;
   }
-  return true;
+  return &record;
 }
 
 void Invariants::saved(const RunId& sentinel, const GroupRecord& record) {

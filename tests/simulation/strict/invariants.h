@@ -11,6 +11,8 @@
 //     primary's position.
 //   - A rebuild fences every voter of the newest record. A voter keeps its generation and the records that it published.
 //   - The first record, and one that accepts a loss, names only voters that have the primary's data.
+//   - A committed write is lost only if a voter lost it in a crash, and only after a node has reported a possible loss.
+//   - A recovery fences every voter or its stand-in, unless a stand-in has been back for newest-data-timeout.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +25,7 @@
 #include <utility>
 
 #include "common/quorum/group_record.h"
+#include "common/time/clock.h"
 #include "tests/simulation/node/dataset.h"
 
 namespace holdfast::simulation {
@@ -31,12 +34,20 @@ class HoldfastNode;
 
 class Invariants {
  public:
+  static constexpr Seconds kNewestDataTimeout{20};
+
   explicit Invariants(std::function<void(const std::string&)> fail) : fail_(std::move(fail)) {}
 
   // --- Copies.
   void check_copy(const HoldfastNode& node);
   void fenced(const RunId& copy, uint64_t epoch, const DataPosition& at);
   void counts(const RunId& copy, const HoldfastNode& primary, int64_t offset);
+  // The node has crashed with `before` in memory, although the group could not afford to lose its vote.
+  void forfeits(const Dataset& before, const Dataset& on_disk);
+  // The node has restarted from its own files, and had this voter ID before.
+  void restarted(const HoldfastNode& node, const RunId& before);
+  void reports(const HoldfastNode& node);  // Call this when it has been fenced.
+  uint64_t recoveries() const { return recoveries_; }
 
   // --- Primaries.
   // Call before the marker is added to the dataset. The primary was at `position`, and its leader believed it to be `at`.
@@ -68,6 +79,8 @@ class Invariants {
     DataPosition counted;
     DataPosition owed;  // the last entry in that; a restart may go back over the repeated markers after it
     std::map<uint64_t, DataPosition> fenced;  // by epoch
+    std::set<RunId> former_ids;               // of the same files
+    Instant started_at{};
   };
   struct Epoch {
     Dataset began_with, committed;
@@ -82,8 +95,10 @@ class Invariants {
 
   bool is_committed(size_t index, const Entry& entry) const;
   bool has_majority(const GroupRecord& record) const;
-  bool continues_newest(const GroupRecord& record) const;
-  void check_voters(const GroupRecord& record, const DataPosition& position);
+  bool has_committed(const Dataset& data, const Dataset& committed) const;
+  const GroupRecord* predecessor_of(const GroupRecord& record);
+  void check_recovery(const GroupRecord& record, const GroupRecord& former, const DataPosition& position, Instant now);
+  void check_voters(const GroupRecord& record, const DataPosition& position, Instant now);
   void check_held(const HoldfastNode& primary, const GroupRecord& record, int64_t offset);
 
   std::function<void(const std::string&)> fail_;
@@ -92,6 +107,9 @@ class Invariants {
   std::map<Version, Saved> records_;
   std::map<RunId, Version> newest_;  // that a keeper has saved
   bool founds_ = true;
+  std::set<std::tuple<uint64_t, uint64_t, int64_t>> forfeited_;  // entries
+  uint64_t reported_loss_ = 0;                                   // the highest epoch that a node has named
+  uint64_t recoveries_ = 0;
 };
 
 }  // namespace holdfast::simulation

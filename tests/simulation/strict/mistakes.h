@@ -48,6 +48,10 @@ enum class Mistake : uint8_t {
   publishes_before_its_sync,     // a durable primary publishes a record before its own AOF is synced
   loses_its_last_marker,  // a durable voter restarts before a marker that it acknowledged, because no write followed
   trusts_its_own_data,    // a primary acknowledges a write that changed nothing without asking the voters
+  keeps_its_vote_in_a_reboot,  // a voter that has lost unsynced writes restarts with the same voter ID
+  hides_a_blocked_write,       // a voter does not note that it has acknowledged a write from memory alone
+  understates_its_data,        // a recovery does not promote the stand-in with the newest data
+  recovers_at_once,            // a majority recovers without waiting for the other voters
 };
 
 struct PlantedMistake {
@@ -86,6 +90,10 @@ inline constexpr std::array kMistakes{
     PlantedMistake{Mistake::publishes_before_its_sync, "PublishesBeforeItsSync"},
     PlantedMistake{Mistake::loses_its_last_marker, "LosesItsLastMarker"},
     PlantedMistake{Mistake::trusts_its_own_data, "TrustsItsOwnData"},
+    PlantedMistake{Mistake::keeps_its_vote_in_a_reboot, "KeepsItsVoteInAReboot"},
+    PlantedMistake{Mistake::hides_a_blocked_write, "HidesABlockedWrite"},
+    PlantedMistake{Mistake::understates_its_data, "UnderstatesItsData"},
+    PlantedMistake{Mistake::recovers_at_once, "RecoversAtOnce"},
 };
 
 std::optional<node::SentinelOrder> order_in(const Words& words);

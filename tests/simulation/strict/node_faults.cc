@@ -226,6 +226,31 @@ class LosesItsLastMarker final : public NodeFault {
   bool records_position() override { return false; }
 };
 
+// --- Crashes of voters that do not sync each write.
+
+class KeepsItsVoteInAReboot final : public NodeFault {
+  void before_crash(HoldfastNode& node) override { record_ = node.memory().record; }
+  void before_start(HoldfastNode& node) override {
+    if (record_ && !node.memory().record) node.memory().write(record_->text, 0);
+  }
+
+  std::optional<node::BootMemory::Record> record_;
+};
+
+class HidesABlockedWrite final : public NodeFault {
+  int64_t flushed(const HoldfastNode& node, int64_t offset) override {
+    return node.disk().aof ? std::min(offset, node.disk().aof->written().recorded) : offset;
+  }
+};
+
+class UnderstatesItsData final : public IsPromotedAtAnyPosition {
+  ProtocolReply obey(HoldfastNode& node, const Words& words) override {
+    const ProtocolReply reply = IsPromotedAtAnyPosition::obey(node, words);
+    if (!reply.text.starts_with("FENCED") || !node.info().contains("strict_former_copies")) return reply;
+    return ProtocolReply::status(fmt::format("FENCED {} {}:0", node.copy().view(), node.position().epoch));
+  }
+};
+
 }  // namespace
 
 std::unique_ptr<NodeFault> node_fault_of(Mistake mistake) {
@@ -279,6 +304,12 @@ std::unique_ptr<NodeFault> node_fault_of(Mistake mistake) {
       return std::make_unique<LosesItsLastMarker>();
     case Mistake::trusts_its_own_data:
       return std::make_unique<TrustsItsOwnData>();
+    case Mistake::keeps_its_vote_in_a_reboot:
+      return std::make_unique<KeepsItsVoteInAReboot>();
+    case Mistake::hides_a_blocked_write:
+      return std::make_unique<HidesABlockedWrite>();
+    case Mistake::understates_its_data:
+      return std::make_unique<UnderstatesItsData>();
     default:
       return std::make_unique<NodeFault>();
   }

@@ -12,7 +12,7 @@ namespace {
 
 TEST(StrictSimulation, NoAcknowledgedWriteIsLostAndTheServiceReturns) {
   const uint64_t count = seed_count(2000);
-  uint64_t epochs = 0, acknowledged = 0, rebuilds = 0, accepted_losses = 0;
+  uint64_t epochs = 0, acknowledged = 0, rebuilds = 0, accepted_losses = 0, recoveries = 0;
   Nanos slowest{0};
   const auto history = [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); };
   run_seeds(chosen_seeds(count), history, [&](const StrictWorld::Outcome& outcome) {
@@ -20,11 +20,12 @@ TEST(StrictSimulation, NoAcknowledgedWriteIsLostAndTheServiceReturns) {
     acknowledged += outcome.acknowledged;
     rebuilds += outcome.rebuilds;
     accepted_losses += outcome.accepted_losses;
+    recoveries += outcome.recoveries;
     slowest = std::max(slowest, outcome.slowest_return);
   });
   fmt::print("{} seeds: {} epochs, {} acknowledged writes; the service was back {} ms after the faults at the latest\n",
              count, epochs, acknowledged, count_ms(slowest));
-  fmt::print("{} new generations, {} of them by ACCEPT-LOSS\n", rebuilds, accepted_losses);
+  fmt::print("{} new generations, {} of them by ACCEPT-LOSS; {} recoveries\n", rebuilds, accepted_losses, recoveries);
   EXPECT_GT(epochs, 2 * count);
   EXPECT_GT(acknowledged, 100 * count);
 }
@@ -72,7 +73,10 @@ TEST(StrictSimulation, OneFaultIsSoonOver) {
   } rows[] = {{Fault::kill_primary, "a killed primary", Millis(1100)},
               {Fault::cut_primary_off, "a primary that is cut off", Millis(1200)},
               {Fault::kill_replica, "a killed replica", Millis(100)},
-              {Fault::planned, "a planned failover", Millis(100)}};
+              {Fault::planned, "a planned failover", Millis(100)},
+              {Fault::kill_all, "all nodes killed, and back after a second", Millis(2500)},
+              {Fault::cut_all_power, "all nodes without power for a second", Millis(2500)},
+              {Fault::fill_disk, "a primary with a full disk", Millis(1500)}};
   for (const auto& row : rows) {
     std::vector<Nanos> pauses;
     for (uint64_t seed = 1; seed <= 40; ++seed) {

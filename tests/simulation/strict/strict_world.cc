@@ -108,6 +108,7 @@ void StrictWorld::obeyed(HoldfastNode& node, const Words& command, const DataPos
   const auto* fence = std::get_if<node::FenceOrder>(&*order);
   if (fence != nullptr && node.role().strict().fenced() && node.role().strict().promised() == fence->epoch) {
     invariants_.fenced(node.copy(), fence->epoch, node.position());
+    invariants_.reports(node);
     const auto& saved = node.saved_voter();
     if (saved && saved->copy.promise.copy == node.copy() && saved->copy.promise.promised < fence->epoch) {
       fail("{} forgets its promise of {} if it crashes now", name_of(node), fence->epoch);
@@ -179,16 +180,62 @@ bool StrictWorld::may_lose(const HoldfastNode& victim) const {
 // --- Faults.
 
 void StrictWorld::crash(HoldfastNode& node, HoldfastNode::Crash how, bool silently, Nanos down_for) {
-  if (!node.is_strict_member() || !(node.is_kept() || may_lose(node))) return;
-  has_lost_voter_ |= !node.is_kept();
+  if (!node.is_strict_member()) return;
+  const bool keeps_vote = node.is_kept() || (how == HoldfastNode::Crash::killed && node.survives_kill());
+  if (!keeps_vote && !may_lose(node)) return;
+  has_lost_voter_ |= !keeps_vote;
   restart(node, how, silently, down_for);
 }
 
 void StrictWorld::restart(HoldfastNode& node, HoldfastNode::Crash how, bool silently, Nanos down_for) {
   note("{} {}{}", name_of(node), how == HoldfastNode::Crash::power ? "loses power" : "is killed",
        silently ? ", silently" : "");
+  last_voter_ids_[node.host] = node.copy();
   node.crash(how, silently);
-  node.restart_after(events(), down_for, [&node] { node.start(); });
+  node.restart_after(events(), down_for, [this, &node] { start(node); });
+}
+
+void StrictWorld::start(HoldfastNode& node) {
+  node.start();
+  if (const auto before = last_voter_ids_.extract(node.host); before && node.is_strict_member())
+    invariants_.restarted(node, before.mapped());
+}
+
+// A node whose state file cannot be written may not know its last voter ID afterwards, and then needs an operator.
+void StrictWorld::crash_with_own_files(HoldfastNode& node, HoldfastNode::Crash how, Nanos down_for) {
+  if (!node.is_strict_member() || node.disk().states.full) return;
+  const Dataset before = node.entries();
+  const bool is_kept = node.is_kept();
+  restart(node, how, chance(0.3), down_for);
+  if (!is_kept) invariants_.forfeits(before, node.disk().aof->entries());
+}
+
+// Some disks are behind. One node may stay away for longer than the others wait for it.
+void StrictWorld::crash_together() {
+  if (!shape_.logs || shape_.syncs_always || shape_.operations != Operations::none) return;
+  for (auto& node : nodes_) {
+    if (chance(0.6)) node->disk().busy_until = now() + Seconds(1);
+    if (node->up && chance(0.2)) node->block_writes(between(50, 900));
+  }
+  run_for(between(0, 900));
+  const bool is_power_cut = chance(0.7), hits_all = chance(0.5), one_is_late = chance(0.2);
+  const size_t late = random().below(nodes_.size());
+  for (auto& node : nodes_) {
+    if (!hits_all && chance(0.3)) continue;
+    const Nanos down_for = one_is_late && node->host == late ? between(15000, 30000) : between(10, 4000);
+    crash_with_own_files(*node, is_power_cut ? HoldfastNode::Crash::power : HoldfastNode::Crash::killed, down_for);
+    if (!is_power_cut || !shape_.together || node->host >= sentinels_.size() || !sentinels_[node->host]->up) continue;
+    sentinels_[node->host]->crash();
+    restart_later(*sentinels_[node->host], down_for);
+  }
+  if (one_is_late) run_for(between(0, 28000));
+}
+
+void StrictWorld::fill_disk(HoldfastNode& node) {
+  if (!shape_.logs || node.is_stranger() || shape_.operations != Operations::none) return;
+  note("the disk of {} is full", node.name());
+  node.set_disk_full(true);
+  events().after(between(100, 8000), [&node] { node.set_disk_full(false); });
 }
 
 // The power may fail just before or just after a promotion, and the command then reaches the next process as well.
@@ -261,7 +308,12 @@ void StrictWorld::fail_over_on_busy_disks(SentinelProcess& leader) {
 void StrictWorld::one_fault() {
   HoldfastNode& node = *nodes_[random().below(nodes_.size())];
   SentinelProcess& sentinel = *sentinels_[random().below(sentinels_.size())];
-  switch (random().below(16)) {
+  switch (random().below(19)) {
+    case 18:
+      return fill_disk(node);
+    case 17:
+    case 16:
+      return crash_together();
     case 15:
       note("a replication link is reset");
       return sockets().reset_any();
@@ -318,7 +370,8 @@ void StrictWorld::heal() {
   network().set_profile(NetworkProfile{});
   for (auto& node : nodes_) {
     end_reuse(*node);
-    if (!node->up) node->start();
+    node->set_disk_full(false);
+    if (!node->up) start(*node);
     node->stalled_until = std::min(node->stalled_until, now());
   }
   for (auto& process : sentinels_) {
@@ -397,6 +450,7 @@ StrictWorld::Outcome StrictWorld::run() {
     fail("no agreement: " + why);
   if (shape_.operations == Operations::mode && !failed()) switch_off_and_on();
   check_positions();
+  outcome_.recoveries = invariants_.recoveries();
   for (const auto& node : nodes_) {
     if (!failed() && node->list() != nullptr) invariants_.check_in_the_end(*node);
   }
@@ -433,6 +487,16 @@ std::optional<Nanos> StrictWorld::time_one(Fault fault) {
       break;
     case Fault::planned:
       sentinels_[0]->failover("g", {});
+      break;
+    case Fault::kill_all:
+    case Fault::cut_all_power:
+      for (auto& node : nodes_) {
+        crash_with_own_files(*node, fault == Fault::kill_all ? HoldfastNode::Crash::killed : HoldfastNode::Crash::power,
+                             Seconds(1));
+      }
+      break;
+    case Fault::fill_disk:
+      primary->set_disk_full(true);
       break;
   }
   // The longest pause between two acknowledged writes since then.

@@ -3,7 +3,8 @@
 //   - two voters at the same position have the same data, and so do a replica and the stream that it continues;
 //   - after the healing, a write is acknowledged within 30 s, and all nodes and sentinels agree.
 //
-// A voter whose data is only in memory crashes only when the group can survive that: see may_lose().
+// A voter without an AOF crashes only when the group can survive that: see may_lose(). With an AOF, any number may crash
+// together, unless the history has operations.
 #pragma once
 
 #include <map>
@@ -41,7 +42,7 @@ class StrictWorld final : public NodeWorld {
     bool fixed_ids = false;  // the sentinels' template has `sentinel myid`
   };
   struct Outcome : BasicOutcome {
-    uint64_t epochs = 0, acknowledged = 0, rebuilds = 0, accepted_losses = 0;
+    uint64_t epochs = 0, acknowledged = 0, rebuilds = 0, accepted_losses = 0, recoveries = 0;
     Nanos slowest_return{0};  // from the end of the faults to the next acknowledged write
   };
 
@@ -50,7 +51,15 @@ class StrictWorld final : public NodeWorld {
   ~StrictWorld() override;
   Outcome run();
   // One fault, and nothing else: returns how long no write was acknowledged after it.
-  enum class Fault : uint8_t { kill_primary, cut_primary_off, kill_replica, planned };
+  enum class Fault : uint8_t {
+    kill_primary,
+    cut_primary_off,
+    kill_replica,
+    planned,
+    kill_all,
+    cut_all_power,
+    fill_disk
+  };
   std::optional<Nanos> time_one(Fault fault);
 
   // --- NodeWorld ---
@@ -83,6 +92,10 @@ class StrictWorld final : public NodeWorld {
   bool may_lose(const HoldfastNode& victim) const;
   void crash(HoldfastNode& node, HoldfastNode::Crash how, bool silently, Nanos down_for);
   void restart(HoldfastNode& node, HoldfastNode::Crash how, bool silently, Nanos down_for);  // whatever that loses
+  void crash_together();
+  void crash_with_own_files(HoldfastNode& node, HoldfastNode::Crash how, Nanos down_for);
+  void fill_disk(HoldfastNode& node);
+  void start(HoldfastNode& node);
   void forget_keeper(const SentinelProcess& keeper);
   HoldfastNode* newest_primary() const;
   void lose_two_primaries();
@@ -119,6 +132,7 @@ class StrictWorld final : public NodeWorld {
   std::map<size_t, std::map<std::string, std::string>> lost_files_;  // by sentinel and path
   std::map<size_t, Versions> versions_;                              // of each primary's records, after its last turn
   std::map<size_t, HoldfastNode::Disk> own_disks_;                   // of the nodes whose address a stranger has
+  std::map<size_t, RunId> last_voter_ids_;                           // of the nodes that are down
   bool has_lost_keepers_ = false, has_lost_voter_ = false, was_reset_ = false;
   Instant acknowledged_at_;
   Instant unchanged_until_;  // the clients' writes change nothing until then

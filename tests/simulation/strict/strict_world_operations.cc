@@ -26,6 +26,7 @@ std::string StrictWorld::sentinel_template(size_t index) const {
       "port 26379\nsentinel monitor g {} 6379 {}\nsentinel down-after-milliseconds g {}\n"
       "sentinel failover-timeout g 10000\n",
       nodes_[0]->address.host, shape_.sentinels / 2 + 1, shape_.down_after.count());
+  if (mistake_ == Mistake::recovers_at_once) text += "sentinel newest-data-timeout g 0\n";
   return shape_.fixed_ids ? text + fmt::format("sentinel myid {:040}\n", index + 1) : text;
 }
 

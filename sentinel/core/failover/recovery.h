@@ -1,0 +1,30 @@
+// Decides when a group in strict mode continues without an operator although too few voters have kept their votes.
+// See "Recovery" in docs/internals/strict-mode.md.
+//
+// A node that may have lost unsynced writes in a crash has a new voter ID, and stands in for its former one. A recovery is a
+// failover whose record names the stand-ins. It begins when all voters are back, in person or by a stand-in, or when
+// enough of them for a failover have been back for newest-data-timeout.
+#pragma once
+
+#include <optional>
+
+#include "sentinel/core/monitored/step.h"
+
+namespace holdfast::sentinel {
+
+struct Recovery {
+  GroupRecord record;           // Its voters are the same as before, except for those that have a stand-in.
+  size_t back = 0;              // This many of them can be reached.
+  bool has_majority = false;    // Each acknowledged write once reached one of those.
+  std::optional<Instant> time;  // It is empty if the recovery needs more nodes, or an operator.
+};
+
+// Returns nothing if enough voters of the record can be reached for a failover without any loss.
+std::optional<Recovery> recovery_of(const MonitoredPrimary& p, const GroupRecord& record);
+// Returns the record that continues this one, if it is time for a recovery.
+std::optional<GroupRecord> recovered_record(Step& step, const MonitoredPrimary& p, const GroupRecord& record);
+
+// Keeps the time since which a majority is back, and reports the recoveries that the nodes have taken part in.
+void watch_recovery(Step& step, MonitoredPrimary& p);
+
+}  // namespace holdfast::sentinel

@@ -1,0 +1,112 @@
+#include "sentinel/core/failover/strict_advice.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "sentinel/core/failover/failovers.h"
+#include "sentinel/core/failover/founding.h"
+#include "sentinel/core/failover/recovery.h"
+#include "sentinel/core/monitored/strict_copies.h"
+
+namespace holdfast::sentinel {
+
+namespace {
+
+bool has_writes_of(const NodeInfo& own, const NodeInfo& other) {
+  const History& theirs = other.member->identity.history;
+  return (other.keys == 0 && theirs.written == 0) || own.member->identity.history.descends_from(theirs);
+}
+
+// A node without an AOF loses its position in a crash, and offsets alone would favor a replaced primary with uncommitted
+// writes.
+bool is_as_new_as(const NodeInfo& own, const NodeInfo& other) {
+  if (own.strict && other.strict && own.strict->position.epoch > 0 && other.strict->position.epoch > 0)
+    return own.strict->position >= other.strict->position;
+  return has_writes_of(own, other) ||
+         (!has_writes_of(other, own) && own.member->identity.epoch > other.member->identity.epoch);
+}
+
+bool is_serving_primary(const Node& node) { return can_be_fenced(node) && node.info.strict->serves(); }
+
+// Returns the reachable member with the newest data, or null if the members cannot be compared yet.
+const Node* newest_reachable_member(const MonitoredPrimary& p) {
+  if (is_serving_primary(*p.node)) return p.node.get();
+  std::vector<const Node*> members;
+  bool comparable = true;
+  for_each_member(p, [&](const Node& node) {
+    if (node.is_follower || node.belongs_to_other_group || !node.command.up() || !node.responds()) return;
+    comparable &= node.info_current && !node.info.loading && node.info.member;
+    members.push_back(&node);
+  });
+  if (!comparable) return nullptr;
+  const auto newest = std::ranges::find_if(members, [&](const Node* node) {
+    return can_be_fenced(*node) && node->info.strict->votes && !is_twin(p, *node) &&
+           std::ranges::all_of(members, [&](const Node* other) { return is_as_new_as(node->info, other->info); });
+  });
+  return newest == members.end() ? nullptr : *newest;
+}
+
+// Returns "" if the command would be refused. It names no node if the one with the newest data is unknown.
+std::string accept_loss_command(const MonitoredPrimary& p) {
+  const auto is_accepted = [&](const Node& node) {
+    return Failovers::check_strict_order(p, ElectionCause::accepted_loss,
+                                         {.target = node.address, .accepts_loss = true})
+        .has_value();
+  };
+  const Node* newest = newest_reachable_member(p);
+  bool is_possible = newest != nullptr && is_accepted(*newest);
+  if (newest == nullptr) for_each_member(p, [&](const Node& node) { is_possible |= is_accepted(node); });
+  if (!is_possible) return "";
+  const std::string target =
+      newest == nullptr ? "ip port" : fmt::format("{} {}", newest->address.host, newest->address.port);
+  return fmt::format("SENTINEL FAILOVER {} TO {} ACCEPT-LOSS", p.name, target);
+}
+
+std::string outlook_of(const MonitoredPrimary& p, Instant now) {
+  const GroupRecord* record = newest_known_record(p);
+  const auto recovery = record != nullptr ? recovery_of(p, *record) : std::nullopt;
+  if (recovery && recovery->time > now) {
+    return fmt::format(
+        "The group recovers by itself when the other voters are back, or in {} s without their last writes",
+        std::chrono::ceil<Seconds>(*recovery->time - now).count());
+  }
+  if (recovery && recovery->has_majority && !p.settings.auto_accept_loss) {
+    return "The group does not recover by itself from nodes that have lost their votes, because auto-accept-loss is off";
+  }
+  size_t replying = 0;
+  for_each_member(p, [&](const Node& node) { replying += reports_voter_id(node) && !node.is_follower ? 1 : 0; });
+  const bool has_all_nodes = replying >= (p.joined ? p.joined->size : 1 + p.replicas.size());
+  if (recovery && !recovery->time && has_all_nodes) {
+    return "The group does not recover by itself, because too few of its nodes have the data files of a voter";
+  }
+  return "The group recovers by itself when the missing nodes and sentinels are back with their files";
+}
+
+}  // namespace
+
+std::string strict_advice(const MonitoredPrimary& p, Instant now) {
+  if (!is_protected(p) || begins_strict_mode(p)) return "";
+  const bool serves = is_serving_primary(*p.node);
+  if (!serves && has_loading_member(p)) return "The sentinels are waiting for a node to load its data";
+  const std::string command = accept_loss_command(p);
+  if (serves) {
+    if (command.empty()) return "";
+    return "Start the missing members. If they are gone for good, confirm the primary, which loses no write: " +
+           command;
+  }
+  if (command.empty()) return outlook_of(p, now);
+  return fmt::format(
+      "{}. To continue now, promote the reachable node with the newest data, which discards any writes that it is "
+      "missing: {}",
+      outlook_of(p, now), command);
+}
+
+std::string missing_with_advice(const MonitoredPrimary& p, Instant now) {
+  const std::string& missing = p.strict->missing;
+  const std::string advice = missing.empty() ? "" : strict_advice(p, now);
+  return advice.empty() ? missing : missing + ". " + advice;
+}
+
+}  // namespace holdfast::sentinel
