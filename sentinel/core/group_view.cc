@@ -2,10 +2,10 @@
 
 #include "sentinel/core/failover/strict_advice.h"
 #include "sentinel/core/links/pacing.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/monitored/strict_keepers.h"
 #include "sentinel/core/rules/adapter.h"
-#include "sentinel/core/rules/quorum.h"
 #include "sentinel/core/trouble_view.h"
 
 namespace holdfast::sentinel {
@@ -51,13 +51,12 @@ WriteService service_of(const MonitoredPrimary& p, Instant now) {
     return {failing_over, std::move(reason), p.node->s_down && p.served_at ? *p.served_at : p.failover->started, {}};
   }
   if (reason.empty()) {
-    if (p.usable_sentinels() >= majority_of(p.voters())) return {};
+    if (p.usable_sentinels() >= Roster(p).majority()) return {};
     return {unknown, "this sentinel cannot reach a majority of the sentinels, which may have another primary", {}, {}};
   }
   WriteService service{led_by_another ? failing_over : not_writable, std::move(reason), p.served_at, {}};
-  const bool can_fail_over = p.usable_sentinels() >= votes_needed(p.voters(), p.settings.quorum);
   const bool will_be_down = !p.node->s_down && p.node->down_from != Instant::max();
-  if (can_fail_over && p.usable_replicas() > 0 && will_be_down) {
+  if (Roster(p).may_elect() && p.usable_replicas() > 0 && will_be_down) {
     const Instant busy_until = p.node->busy ? p.node->busy->since + p.settings.busy_limit() : kLongAgo;
     service.failover_at = std::max(p.node->down_from, busy_until);
   }
@@ -109,7 +108,7 @@ GroupView view_of(const MonitoredPrimary& p, Instant now, const Timings& timings
   GroupView view{.service = service_of(p, now),
                  .awaited = awaited_of(p),
                  .strict = strict_view_of(p, now),
-                 .votes_needed = votes_needed(p.voters(), p.settings.quorum)};
+                 .votes_needed = Roster(p).votes_needed()};
   const auto note_silence = [&](const Node& node) {
     if (node.s_down || is_silent(node, now)) view.silent.push_back(node.address);
   };

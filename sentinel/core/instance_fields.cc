@@ -132,7 +132,7 @@ void add_membership(InstanceFields& fields, const SharedState& shared, const Mon
   if (!p.group.id) return;
   std::string replicas;
   for (const auto& [address, replica] : p.replicas) {
-    if (replica->hearsay || replica->belongs_to_other_group) continue;
+    if (!replica->affiliation.is_ours()) continue;
     if (!replicas.empty()) replicas += ',';
     replicas += address_text(shared.shown(address));
   }

@@ -11,7 +11,7 @@ namespace {
 
 std::string_view membership_of(const Node& node) {
   if (!node.command.up() || !node.info_current) return "";
-  if (node.belongs_to_other_group) return "other_group";
+  if (node.affiliation.is_stranger()) return "other_group";
   if (is_unconfirmed(node.info)) return "unconfirmed";
   return node.info.member && node.info.member->state == MemberInfo::State::holding ? "holding" : "";
 }

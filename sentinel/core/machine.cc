@@ -79,7 +79,7 @@ PersistentState Machine::state() const {
     saved.leader_epoch = p->candidacy->vote.epoch;
     saved.record = stored_record(*p, shared_.setup.run_id);
     for (const auto& [address, replica] : p->replicas) {
-      if (is_usable(address, globals) && !replica->hearsay) saved.replicas.push_back(told(address));
+      if (is_usable(address, globals) && !replica->affiliation.is_unproven()) saved.replicas.push_back(told(address));
     }
     for (const auto& [id, view] : p->peers) {
       if (is_usable(view.peer->address, globals)) saved.sentinels.push_back({told(view.peer->address), id});

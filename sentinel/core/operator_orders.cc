@@ -185,8 +185,8 @@ size_t OperatorOrders::reset(Step& step, std::string_view pattern) {
       connections_.close(step, *replica);
       const std::unique_ptr<Node> before = std::exchange(replica, new_node(address, step.now));
       replica->kept_since = step.now;
-      replica->hearsay = before->hearsay;
-      if (!replica->hearsay) NodeObserver::introduce(step, p, *replica);
+      replica->affiliation.set_proven(!before->affiliation.is_unproven());
+      if (!replica->affiliation.is_unproven()) NodeObserver::introduce(step, p, *replica);
       replica->in_step_until = in_step_until;
       replica->had_our_data = before->had_our_data;
       replica->our_keys = before->our_keys;

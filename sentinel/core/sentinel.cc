@@ -194,7 +194,7 @@ Result<std::vector<InstanceFields>> Sentinel::replica_fields(std::string_view na
   if (p == nullptr) return no_such_master();
   std::vector<InstanceFields> all;
   for (const auto& [address, replica] : p->replicas) {
-    if (replica->info.announced && !replica->hearsay)
+    if (replica->info.announced && !replica->affiliation.is_unproven())
       all.push_back(fields_of_replica(machine_->shared(), *p, *replica, now));
   }
   return all;

@@ -5,9 +5,9 @@
 
 #include "common/hello/pulse.h"
 #include "sentinel/core/failover/elections.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/peers/configuration_survey.h"
-#include "sentinel/core/rules/quorum.h"
 
 namespace holdfast::sentinel {
 
@@ -21,7 +21,7 @@ Millis reporting_limit(const Settings& settings) {
 }
 
 void report_sickness(Step& step, const MonitoredPrimary& p, Node& node, std::optional<Sickness> sickness) {
-  if (node.s_down || node.hearsay || node.belongs_to_other_group) sickness.reset();
+  if (node.s_down || !node.affiliation.is_ours()) sickness.reset();
   if (sickness && !node.sick) step.notify(Event::sick, p, node, " #" + describe(*sickness));
   if (!sickness && node.sick) step.notify(Event::sick_end, p, node);
   node.sick = std::move(sickness);
@@ -36,7 +36,9 @@ std::optional<Sickness> sickness_of_replica(const Node& replica, Millis limit) {
 }
 
 bool can_take_over(const Step& step, const MonitoredPrimary& p, const Node& replica) {
-  if (!p.follows_primary(replica) || replica.is_follower || replica.hearsay || replica.info.priority == 0) return false;
+  if (!p.follows_primary(replica) || replica.affiliation.is_unlisted() || replica.affiliation.is_unproven() ||
+      replica.info.priority == 0)
+    return false;
   if (replica.busy) return false;
   // A slow site is better than one that has lost its site state.
   const NodeSettings& primary = p.node->info.settings;
@@ -66,7 +68,7 @@ std::string_view handover_obstacle(const MonitoredPrimary& p) {
   if (p.settings.sick_limit() == Millis(0)) return "sick-timeout is 0";
   if (p.failovers_are_paused()) return "failovers are paused";
   if (p.node->busy && p.node->busy->command != kBusyWithDisk) return "the primary is running a slow command";
-  if (p.usable_sentinels() < votes_needed(p.voters(), p.settings.quorum)) return "too few sentinels can be reached";
+  if (!Roster(p).may_elect()) return "too few sentinels can be reached";
   if (p.is_strict() && reachable_voters(p, *p.strict->record) < fences_needed(p.strict->record->voters.size())) {
     return "too few voters can be reached";
   }

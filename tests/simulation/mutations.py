@@ -102,7 +102,7 @@ MUTATIONS = [
              "if (!wanted && !stays) synced_from_.reset();\n  if (!wanted && !stays && !list_) return;"),
     Mutation("promotion-is-repeated-to-a-stranger", Simulator(STRICT.target, "*.APromotionIsNotRepeated*"),
              "sentinel/core/failover/fencing.cc",
-             "node.belongs_to_other_group || step.due(failover.order_at", "step.due(failover.order_at"),
+             "node.affiliation.is_stranger() || step.due(failover.order_at", "step.due(failover.order_at"),
 
     Mutation("promotion-keeps-the-replicas", REPLICATION, ROLE_MACHINE,
              'env_.links.disconnect_replicas("the replication ID changed");', ""),
@@ -160,7 +160,7 @@ MUTATIONS = [
     Mutation("one-new-sentinel-decides", group("cut_power"), "sentinel/core/peers/backing.cc",
              "if (!step.due(end_of_search(p))) return false;", "return true;"),
     Mutation("stranger-decides-the-mode", group("rebuild_hosts"), "sentinel/core/monitored/monitored_primary.cc",
-             "if (node->info.role && !node->belongs_to_other_group) return", "if (node->info.role) return"),
+             "if (node->info.role && !node->affiliation.is_stranger()) return", "if (node->info.role) return"),
 
     # Sites merge their writes.
     Mutation("wall-clock", SITES, KEY_EDITOR, "Stamp{context_.state.clock.issue(wall_),",

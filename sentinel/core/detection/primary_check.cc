@@ -5,11 +5,11 @@
 #include <algorithm>
 
 #include "sentinel/core/monitored/group_state.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/observation/node_observer.h"
 #include "sentinel/core/peers/backing.h"
 #include "sentinel/core/peers/configuration_survey.h"
 #include "sentinel/core/rules/adapter.h"
-#include "sentinel/core/rules/quorum.h"
 
 namespace holdfast::sentinel {
 
@@ -35,7 +35,7 @@ bool may_adopt(const Step& step, const MonitoredPrimary& p) {
   if (!p.has_other_group_id(info)) return !may_have_group_data(step, p);
   const auto agreeing =
       std::ranges::count_if(p.peers, [&](const auto& entry) { return entry.second.group_id == group_id_of(info); });
-  if (static_cast<size_t>(agreeing) >= majority_of(p.voters())) return true;
+  if (static_cast<size_t>(agreeing) >= Roster(p).majority()) return true;
   return p.tenure.is_established(step.now) && !may_have_group_data(step, p) &&
          std::ranges::any_of(p.replicas, [&](const auto& entry) {
            return p.follows_primary(*entry.second) && entry.second->info.link_up;
@@ -45,7 +45,7 @@ bool may_adopt(const Step& step, const MonitoredPrimary& p) {
 // In strict mode, the record decides. That also holds while a sentinel without state has yet to learn it.
 bool has_strict_members(const MonitoredPrimary& p) {
   const auto has_promised = [](const Node& node) {
-    return !node.belongs_to_other_group && node.info.strict && node.info.strict->promised > 0;
+    return !node.affiliation.is_stranger() && node.info.strict && node.info.strict->promised > 0;
   };
   return p.is_strict() || has_promised(*p.node) ||
          std::ranges::any_of(p.replicas, [&](const auto& entry) { return has_promised(*entry.second); });
@@ -53,7 +53,7 @@ bool has_strict_members(const MonitoredPrimary& p) {
 
 Decision decide_in_strict_mode(const MonitoredPrimary& p) {
   const Node& node = *p.node;
-  const bool serves = node.command.up() && node.info_current && !node.belongs_to_other_group && node.info.strict &&
+  const bool serves = node.command.up() && node.info_current && !node.affiliation.is_stranger() && node.info.strict &&
                       node.info.strict->serves() && node.info.strict->record->epoch == p.config_epoch->value;
   return serves && p.is_strict() ? Decision{.kind = Decision::Kind::keep, .undisputed = true} : Decision{};
 }
@@ -63,7 +63,7 @@ Decision decide_in_strict_mode(const MonitoredPrimary& p) {
 bool is_unchallenged(const MonitoredPrimary& p) {
   const Node& node = *p.node;
   const NodeInfo& info = node.info;
-  if (p.tenure.failed || p.tenure.standing != Standing::trusted || node.belongs_to_other_group) return false;
+  if (p.tenure.failed || p.tenure.standing != Standing::trusted || node.affiliation.is_stranger()) return false;
   if (!node.command.up() || !node.info_current || node.info_at < p.tenure.since) return false;
   if (!is_serving(info) || info.loading || epoch_of(info) > p.config_epoch->value) return false;
   return std::ranges::all_of(p.replicas, [&](const auto& entry) {
@@ -120,7 +120,7 @@ bool is_taken_by_stranger(Step& step, MonitoredPrimary& p) {
     step.due(step.now + period);
     return true;
   }
-  p.node->belongs_to_other_group = p.node->seen_joined = false;
+  p.node->affiliation.judge(false);
   if (its_id) p.group.id = its_id;
   step.keep_data(p);
   accept_data(step, p, Standing::restarted);

@@ -11,13 +11,13 @@
 #include "sentinel/core/failover/replica_moves.h"
 #include "sentinel/core/failover/strict_elections.h"
 #include "sentinel/core/failover/transitions.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/monitored/strict_keepers.h"
 #include "sentinel/core/observation/node_observer.h"
 #include "sentinel/core/peers/configuration_survey.h"
 #include "sentinel/core/peers/poll.h"
 #include "sentinel/core/rules/adapter.h"
 #include "sentinel/core/rules/election.h"
-#include "sentinel/core/rules/quorum.h"
 
 namespace holdfast::sentinel {
 
@@ -86,7 +86,7 @@ bool consider_settlement(Step& step, MonitoredPrimary& p) {
     }
     return true;
   }
-  if (p.usable_sentinels() < votes_needed(p.voters(), p.settings.quorum)) return true;
+  if (!Roster(p).may_elect()) return true;
   // The leader of a failover tells the node its epoch before it tells the other sentinels.
   const bool is_urgent = p.decision.cause == Decision::Cause::lost_data || p.decision.cause == Decision::Cause::restore;
   const Instant earliest = is_urgent ? since : std::max(since + kAdoptionPause, p.group.listens_until());

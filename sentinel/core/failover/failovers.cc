@@ -11,9 +11,9 @@
 #include "sentinel/core/failover/strict_advice.h"
 #include "sentinel/core/failover/transitions.h"
 #include "sentinel/core/failover/twin_voters.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/peers/twins.h"
 #include "sentinel/core/rules/keeper_id.h"
-#include "sentinel/core/rules/quorum.h"
 
 namespace holdfast::sentinel {
 
@@ -39,7 +39,7 @@ size_t reached_sentinels(const MonitoredPrimary& p) {
 
 // Returns an error for the operator if too few sentinels can be reached to elect a leader.
 Result<> votes_can_be_had(const Step& step, const MonitoredPrimary& p) {
-  const size_t needed = majority_of(p.voters()), reached = reached_sentinels(p);
+  const size_t needed = Roster(p).majority(), reached = reached_sentinels(p);
   if (reached >= needed) return {};
   std::string others;
   for (const auto& [id, view] : p.peers) {
@@ -117,7 +117,7 @@ void Failovers::place_nodes(Step& step, MonitoredPrimary& p) {
 Result<> Failovers::check_strict_order(const MonitoredPrimary& p, ElectionCause cause, const FailoverOrder& order) {
   if (is_in_the_way(p, cause)) return fail("{}", kInProgress);
   if (auto takes_part = check_participation(p); !takes_part) return takes_part;
-  if (reached_sentinels(p) < majority_of(p.voters())) return fail("NOQUORUM Too few sentinels can be reached");
+  if (reached_sentinels(p) < Roster(p).majority()) return fail("NOQUORUM Too few sentinels can be reached");
   return Fencing::is_possible(p, cause, order);
 }
 
@@ -129,7 +129,7 @@ Result<> Failovers::order(Step& step, MonitoredPrimary& p, ElectionCause cause, 
   if (auto votes = votes_can_be_had(step, p); !votes && !p.has_primary()) return votes;
   if (order.target) order.target = step.known(*order.target);
   if (const Node* target = order.target ? p.node_at(*order.target) : nullptr;
-      target != nullptr && target->is_follower) {
+      target != nullptr && target->affiliation.is_unlisted()) {
     return fail("NOGOODSLAVE That replica is not in group-members, so it cannot be promoted");
   }
   const bool names_primary = order.accepts_loss && order.target == p.node->address;  // which has lost data itself

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "common/base/text.h"
-#include "common/quorum/majority.h"
 #include "sentinel/core/failover/failover_writer.h"
 #include "sentinel/core/failover/founding.h"
 #include "sentinel/core/failover/primary_switch.h"
@@ -15,6 +14,7 @@
 #include "sentinel/core/failover/recovery.h"
 #include "sentinel/core/failover/strict_elections.h"
 #include "sentinel/core/failover/transitions.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/monitored/strict_keepers.h"
 #include "sentinel/core/observation/affiliation.h"
@@ -163,7 +163,7 @@ bool is_recorded(Step& step, MonitoredPrimary& p) {
     succession.recorded_at = step.now;
     Poll::want(step, p);
   }
-  const auto has_majority = [&] { return keepers_with(p, record) >= majority_of(record.keepers.size()); };
+  const auto has_majority = [&] { return keepers_with(p, record) >= Roster::keepers_needed(record); };
   if (p.strict->record != record && (has_majority() || step.due(*succession.recorded_at + Millis(1)))) {
     save_record(step, p, record);
   }
@@ -193,7 +193,7 @@ Node* newest_of(const MonitoredPrimary& p, const Succession& succession) {
 
 Result<> Fencing::is_possible(const MonitoredPrimary& p, ElectionCause cause, const FailoverOrder& order) {
   const GroupRecord* known = newest_known_record(p);
-  const bool has_keepers = known != nullptr && live_keepers(p, *known) >= majority_of(known->keepers.size());
+  const bool has_keepers = known != nullptr && Roster(p).may_save(*known);
   const size_t there = known != nullptr ? reachable_voters(p, *known) : 0,
                needed = known != nullptr ? fences_needed(known->voters.size()) : 1;
   if (cause == ElectionCause::accepted_loss) {
@@ -427,7 +427,7 @@ void Fencing::wait(Step& step, MonitoredPrimary& p) {
   const std::optional<StrictInfo>& info = node.info.strict;
   if (asked_since && info && info->serves() && Epoch{info->record->epoch} == failover.epoch)
     return put_in_force(step, p);
-  if (!node.responds() || node.belongs_to_other_group || step.due(failover.order_at + kPromotionLimit)) {
+  if (!node.responds() || node.affiliation.is_stranger() || step.due(failover.order_at + kPromotionLimit)) {
     return give_up(step, p, Event::failover_abort_slave_timeout, "no reply to its promotion");
   }
   if (asked_since && failover.order == 0) repeat_order(step, p, node);

@@ -61,7 +61,7 @@ bool has_obeyed(const MemberInfo& member, const GroupTerms& terms) {
 
 // A member of a joined group withholds its vote if a sentinel with older DNS answers has taken it for a follower.
 bool takes_itself_for_follower(const MonitoredPrimary& p, const Node& node) {
-  return p.joined && !node.is_follower && node.info.member->members.empty();
+  return p.joined && !node.affiliation.is_unlisted() && node.info.member->members.empty();
 }
 
 bool inherits_entries(const MonitoredPrimary& p, const Node& node) {
@@ -73,7 +73,8 @@ bool inherits_entries(const MonitoredPrimary& p, const Node& node) {
 // primary, and the order would end that hold.
 bool is_known_only_by_link(const MonitoredPrimary& p, const Node& replica) {
   if (!p.joined) return !group_id_of(replica.info);
-  return replica.is_follower && replica.info.member && replica.info.member->identity.lists_none_of(p.joined->entries);
+  return replica.affiliation.is_unlisted() && replica.info.member &&
+         replica.info.member->identity.lists_none_of(p.joined->entries);
 }
 
 }  // namespace
@@ -81,13 +82,13 @@ bool is_known_only_by_link(const MonitoredPrimary& p, const Node& replica) {
 GroupTerms GroupOrders::terms_for(const Step& step, const MonitoredPrimary& p, const Node& node) {
   GroupTerms terms{.id = p.group.id, .epoch = *p.config_epoch, .branch = p.tenure.branch, .name = p.name};
   // A member behind NAT would not recognize its address in the list, so a follower is told by getting no list at all.
-  if (node.is_follower && &node != p.node.get()) return terms;
+  if (node.affiliation.is_unlisted() && &node != p.node.get()) return terms;
   if (inherits_entries(p, node)) terms.entries = p.joined->sentinel_entries;
   terms.members.push_back(step.shown(p.node->address));
   for (const auto& [address, replica] : p.replicas) {
     // After the sentinels have lost their files, this list may be the only trace of an unreachable member.
-    const bool is_member = !replica->belongs_to_other_group && !p.group.rejected.contains(address);
-    if (is_member && !replica->is_follower) terms.members.push_back(step.shown(address));
+    if (replica->affiliation.may_be_member() && !p.group.rejected.contains(address))
+      terms.members.push_back(step.shown(address));
   }
   std::ranges::sort(terms.members);
   return terms;
@@ -103,7 +104,7 @@ std::optional<RunId> GroupOrders::id_for_primary(const Step& step, const Monitor
   std::set<Endpoint> members{p.node->address};
   std::set<RunId> voters;
   for_each_member(p, [&](const Node& node) {
-    if (node.belongs_to_other_group || node.hearsay) return;
+    if (!node.affiliation.is_ours()) return;
     members.insert(node.address);
     if (node.info.strict) voters.insert(node.info.strict->copy);
   });
@@ -131,7 +132,7 @@ void GroupOrders::give(Step& step, MonitoredPrimary& p) {
     if (p.is_primary_itself(*replica) || (!replica->info.link_up && is_known_only_by_link(p, *replica))) continue;
     // The decision has not taken a replica into account whose INFO is older than the primary's restart.
     if (!p.follows_primary(*replica) || replica->info_at < p.tenure.since) continue;
-    if (replica->is_follower || inherits_entries(p, *replica) != inherits_entries(p, *p.node)) {
+    if (replica->affiliation.is_unlisted() || inherits_entries(p, *replica) != inherits_entries(p, *p.node)) {
       tell(step, p, *replica, terms_for(step, p, *replica));
     } else {
       tell(step, p, *replica, terms);

@@ -131,7 +131,7 @@ void PlannedHandover::give_up(Step& step, MonitoredPrimary& p, std::string why) 
   };
   // The abort cannot wait for INFO on a new connection, because a stalled primary must find it when it resumes.
   const bool needless =
-      !handover.sent || (handover.refused && failover.order_given.coordinated) || p.node->belongs_to_other_group;
+      !handover.sent || (handover.refused && failover.order_given.coordinated) || p.node->affiliation.is_stranger();
   if (p.node->command.up() && !needless) handover.order = send(*p.node, Request::Kind::keep_role);
   if (failover.promoted->command.up()) handover.last_look = send(*failover.promoted, Request::Kind::role);
   step.look_again();

@@ -75,7 +75,7 @@ void switch_primary(Step& step, MonitoredPrimary& p, const Endpoint& address, Sw
   renew(step, *p.node);
   for (auto& [replica_address, replica] : p.replicas) {
     renew(step, *replica);
-    if (!replica->hearsay) step.notify(Event::slave, p, *replica);
+    if (!replica->affiliation.is_unproven()) step.notify(Event::slave, p, *replica);
   }
   step.save();
   step.keep_data(p);

@@ -191,7 +191,7 @@ bool Promotion::has_caught_up(Step& step, MonitoredPrimary& p) {
     return true;
   }
   if (copies) failover.state_since = step.now;
-  if (!may_command(node) || source == nullptr || source->s_down || source->belongs_to_other_group ||
+  if (!may_command(node) || source == nullptr || source->s_down || source->affiliation.is_stranger() ||
       step.due(failover.state_since + p.settings.failover_timeout)) {
     give_up_on_replica(step, p);
     return false;

@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "common/quorum/majority.h"
 #include "sentinel/core/failover/failover_writer.h"
 #include "sentinel/core/failover/primary_switch.h"
 #include "sentinel/core/failover/transitions.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/monitored/strict_keepers.h"
 #include "sentinel/core/peers/hello_exchange.h"
@@ -48,13 +48,13 @@ bool is_credible(const MonitoredPrimary& p, const Node& node, const GroupRecord&
 }
 
 bool is_answering(const Node& node) {
-  return node.command.up() && node.info_current && !node.info.loading && !node.belongs_to_other_group;
+  return node.command.up() && node.info_current && !node.info.loading && !node.affiliation.is_stranger();
 }
 
 // Returns whether an operator has switched the mode off. A primary that merely restarts without the option is replaced.
 bool has_ended(const MonitoredPrimary& p) {
   const Node& primary = *p.node;
-  if (!primary.info_current || primary.belongs_to_other_group) return false;
+  if (!primary.info_current || primary.affiliation.is_stranger()) return false;
   const GroupRecord& record = *p.strict->record;
   if (record.epoch <= primary.info.final_strict_epoch) return true;
   // An older version reports no final epoch.
@@ -181,7 +181,7 @@ void RecordKeeping::resume(Step& step, MonitoredPrimary& p, const StrictInfo& no
 }
 
 void RecordKeeping::on_info(Step& step, MonitoredPrimary& p, Node& node) {
-  if (node.belongs_to_other_group) return;
+  if (node.affiliation.is_stranger()) return;
   step.hear_epoch(Epoch{node.info.final_strict_epoch}, p);
   if (p.is_strict() && has_ended(p)) end_strict_mode(step, p);
   if (p.is_strict() && has_ended_without_primary(p)) {
@@ -241,7 +241,7 @@ void RecordKeeping::report(Step& step, MonitoredPrimary& p, Node& node, const Gr
 
 // Without a live majority the change could not be saved, and it might remove a keeper that is about to return.
 void RecordKeeping::report_gone_keepers(Step& step, MonitoredPrimary& p, Node& node, const GroupRecord& published) {
-  if (p.strict->record != published || live_keepers(p, published) < majority_of(published.keepers.size())) return;
+  if (p.strict->record != published || !Roster(p).may_save(published)) return;
   for (const RunId& keeper : gone_keepers(step, p, published)) {
     StrictTerms terms{.epoch = Epoch{published.epoch},
                       .sentinel = p.strict->keeper,

@@ -46,10 +46,12 @@ void ReplicaMoves::move(Step& step, MonitoredPrimary& p) {
   for (auto& [address, node] : p.replicas) {
     Node& replica = *node;
     RoleChange& change = FailoverWriter::role_change(replica);
-    if (!p.can_be_followed_by(replica) || replica.belongs_to_other_group || change.reconf == Reconf::done) continue;
+    if (!p.can_be_followed_by(replica) || replica.affiliation.is_stranger() || change.reconf == Reconf::done) continue;
     if (replica.busy && !change.former_primary) continue;  // the role fixer moves it later, like one that is down
     // A restore claim has to be decided first. The role fixer moves the node if it has lost.
-    if (replica.hearsay || (has_restore_claim(replica.info) && p.decision.kind != Decision::Kind::keep)) continue;
+    if (replica.affiliation.is_unproven() ||
+        (has_restore_claim(replica.info) && p.decision.kind != Decision::Kind::keep))
+      continue;
     const bool in_place =
         p.follows_primary(replica) && replica.info.link_up && replica.info_current && !is_behind_epoch(p, replica);
     if (in_place && !change.former_primary && change.reconf == Reconf::none) continue;

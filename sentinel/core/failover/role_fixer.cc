@@ -79,14 +79,14 @@ void RoleFixer::on_info(Step& step, MonitoredPrimary& p, Node& node) {
   std::optional<Instant>& misplaced_since = change.misplaced_since;
   if (p.is_primary_itself(node)) return;
   // This node is about to be dropped. Asking the primary for INFO would bring it back at once, in an endless loop.
-  if (node.hearsay && !proves_membership(step, p, node)) return;
-  if (node.refuses_writes && node.info.role == Role::primary && !node.belongs_to_other_group &&
+  if (node.affiliation.is_unproven() && !proves_membership(step, p, node)) return;
+  if (node.refuses_writes && node.info.role == Role::primary && !node.affiliation.is_stranger() &&
       change.clients_closed != *p.config_epoch) {
     change.clients_closed = *p.config_epoch;
     orders_.close_clients(step, p, node);
   }
   const bool fenced = p.is_strict() && node.info.strict && node.info.strict->state == StrictInfo::State::fenced;
-  if ((p.follows_primary(node) && !fenced) || !node.info.role || node.belongs_to_other_group) {
+  if ((p.follows_primary(node) && !fenced) || !node.info.role || node.affiliation.is_stranger()) {
     misplaced_since.reset();
     change.next_order = Instant{};
     change.orders = 0;

@@ -36,7 +36,7 @@ const Node* newest_reachable_member(const MonitoredPrimary& p) {
   std::vector<const Node*> members;
   bool comparable = true;
   for_each_member(p, [&](const Node& node) {
-    if (node.is_follower || node.belongs_to_other_group || !node.command.up() || !node.responds()) return;
+    if (!node.affiliation.may_be_member() || !node.command.up() || !node.responds()) return;
     comparable &= node.info_current && !node.info.loading && node.info.member;
     members.push_back(&node);
   });
@@ -76,7 +76,8 @@ std::string outlook_of(const MonitoredPrimary& p, Instant now) {
     return "The group does not recover by itself from nodes that have lost their votes, because auto-accept-loss is off";
   }
   size_t replying = 0;
-  for_each_member(p, [&](const Node& node) { replying += reports_voter_id(node) && !node.is_follower ? 1 : 0; });
+  for_each_member(
+      p, [&](const Node& node) { replying += reports_voter_id(node) && !node.affiliation.is_unlisted() ? 1 : 0; });
   const bool has_all_nodes = replying >= (p.joined ? p.joined->size : 1 + p.replicas.size());
   if (recovery && !recovery->time && has_all_nodes) {
     return "The group does not recover by itself, because too few of its nodes have the data files of a voter";

@@ -4,13 +4,13 @@
 
 #include <algorithm>
 
-#include "common/quorum/majority.h"
 #include "sentinel/core/failover/elections.h"
 #include "sentinel/core/failover/failover_writer.h"
 #include "sentinel/core/failover/fencing.h"
 #include "sentinel/core/failover/founding.h"
 #include "sentinel/core/failover/record_keeping.h"
 #include "sentinel/core/failover/recovery.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/monitored/strict_keepers.h"
 
@@ -31,7 +31,7 @@ bool is_recent(const MonitoredPrimary& p, const Node& node) {
 Epoch highest_promise(const MonitoredPrimary& p) {
   Epoch highest = std::max(promised_epoch(p), p.strict->outbid);
   const auto note = [&](const Node& node) {
-    if (!is_recent(p, node) || !node.info.strict || node.belongs_to_other_group) return;
+    if (!is_recent(p, node) || !node.info.strict || node.affiliation.is_stranger()) return;
     const Epoch promised{node.info.strict->promised};
     if (promised <= kMaxEpoch) highest = std::max(highest, promised);
   };
@@ -52,7 +52,7 @@ std::optional<ElectionCause> cause_to_stand(Step& step, const MonitoredPrimary& 
   const Node& node = *p.node;
   if (!p.is_strict() || !node.responds() || !is_recent(p, node)) return std::nullopt;
   const std::optional<StrictInfo>& info = node.info.strict;
-  if (!info || node.belongs_to_other_group || info->state == StrictInfo::State::starting ||
+  if (!info || node.affiliation.is_stranger() || info->state == StrictInfo::State::starting ||
       !p.strict->record->has_voter(info->copy)) {
     return ElectionCause::not_serving;
   }
@@ -113,7 +113,7 @@ std::string missing_voters(Step& step, const MonitoredPrimary& p) {
 std::string missing_keepers(const MonitoredPrimary& p) {
   if (!p.is_strict()) return "the nodes have been in strict mode, but this sentinel has no membership record";
   const GroupRecord& record = *newest_known_record(p);
-  const size_t keepers = live_keepers(p, record), needed = majority_of(record.keepers.size());
+  const size_t keepers = live_keepers(p, record), needed = Roster::keepers_needed(record);
   if (keepers >= needed) return {};
   return fmt::format("{} of the {} sentinels that keep the record can be reached, and {} are needed", keepers,
                      record.keepers.size(), needed);

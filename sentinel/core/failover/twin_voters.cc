@@ -21,7 +21,7 @@ bool uses_its_voter_id(const MonitoredPrimary& p, const Node& node) {
 void note_voter_id(Step& step, MonitoredPrimary& p, const Node& node) {
   if (node.info.loading) return;  // the node reads its voter ID after its data
   VoterClaims& claims = FailoverWriter::strict(p).claims;
-  if (!node.info.strict || !node.run_id || node.belongs_to_other_group) return claims.forget(node.address);
+  if (!node.info.strict || !node.run_id || node.affiliation.is_stranger()) return claims.forget(node.address);
   claims.forget_removed(presence_in(p));
   claims.claimed(node.address, node.info.strict->copy, *node.run_id, step.now);
   if (uses_its_voter_id(p, node)) claims.used(node.address, node.info_asked_at);

@@ -7,6 +7,7 @@
 
 #include "common/quorum/majority.h"
 #include "sentinel/core/joining/presence.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/peers/twins.h"
 
 namespace holdfast::sentinel {
@@ -153,7 +154,7 @@ void Admission::note_exclusion(Step& step, MonitoredPrimary& p, std::span<const 
     exclusion = twin_text(*original_);
     return;
   }
-  if (roll_call_.of_members().size() + 1 >= majority_of(p.voters())) {
+  if (Roster(p).prevails_with(roll_call_.of_members().size())) {
     exclusion.clear();
     return surplus_since_.reset();
   }

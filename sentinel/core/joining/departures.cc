@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "common/quorum/majority.h"
 #include "sentinel/core/failover/founding.h"
 #include "sentinel/core/joining/presence.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/monitored/strict_copies.h"
 
 namespace holdfast::sentinel {
@@ -16,7 +16,7 @@ namespace {
 // A follower with group-name cannot be told from a member that has left, so it is kept only while it replies.
 bool takes_a_place(const Node& node) {
   const bool has_group_name = node.info.member && node.info.member->identity.joined;
-  return !node.is_follower || !node.info_at || has_group_name;
+  return !node.affiliation.is_unlisted() || !node.info_at || has_group_name;
 }
 
 // Dropping a voter frees its ID, so a failover could fence a clone in its place and lose acknowledged writes. The former
@@ -46,7 +46,7 @@ Node* departed_node(const Step& step, const MonitoredPrimary& p, const Reports& 
     const auto reaches = [&](const MemberReport& report) {
       return std::ranges::find(report.nodes, node.address) != report.nodes.end();
     };
-    const bool is_stranger = node.command.up() && node.info_current && node.belongs_to_other_group;
+    const bool is_stranger = node.command.up() && node.info_current && node.affiliation.is_stranger();
     if (!is_absent(node.command, step.now) && !is_stranger) continue;
     if (std::ranges::any_of(reports, reaches) || is_listed_by_primary(p, node)) continue;
     if (found == nullptr || node.command.last_ok < found->command.last_ok) found = &node;
@@ -68,12 +68,12 @@ bool is_listed_by_primary(const MonitoredPrimary& p, const Node& node) {
 void Departures::drop_absent(Step& step, MonitoredPrimary& p, size_t size) {
   const auto replicas = std::ranges::count_if(p.replicas, [&](const auto& entry) {
     const Node& node = *entry.second;
-    return takes_a_place(node) && (!node.is_follower || is_absent(node.command, step.now));
+    return takes_a_place(node) && (!node.affiliation.is_unlisted() || is_absent(node.command, step.now));
   });
   const size_t sentinels = p.peers.size() + 1, nodes = static_cast<size_t>(replicas) + (p.has_primary() ? 1 : 0);
   if ((sentinels <= size && nodes <= size) || p.failover->before_promotion()) return;
   const Reports reports = roll_call_.of_peers(p, step.now, reports_since_);
-  if (reports.size() + 1 < majority_of(p.voters())) return;
+  if (!Roster(p).prevails_with(reports.size())) return;
   const Peer* peer = sentinels > size ? departed_sentinel(step, p, reports) : nullptr;
   Node* node = nodes > size ? departed_node(step, p, reports) : nullptr;
   if (peer == nullptr && node == nullptr) return;

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/quorum/majority.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/monitored/strict_copies.h"
 
 namespace holdfast::sentinel {
@@ -90,7 +90,9 @@ void GroupEntries::learn_from_nodes(MonitoredPrimary& p, const ListedNodes& node
   }
   if (!had_none || entries.empty()) return;
   entries.insert(own_.begin(), own_.end());
-  for (auto& [address, replica] : p.replicas) replica->belongs_to_other_group |= p.lists_other_members(replica->info);
+  for (auto& [address, replica] : p.replicas) {
+    if (p.lists_other_members(replica->info)) replica->affiliation.judge(true);
+  }
   if (!p.lists_other_members(p.node->info)) return;
   p.begin_tenure();  // so that the process at the primary's address is judged again
   p.node->info_wanted = true;
@@ -107,7 +109,7 @@ void GroupEntries::recognize_heirs(Step& step, MonitoredPrimary& p, const Listed
   };
   const bool is_new_list =
       joined.entries.empty() &&
-      std::cmp_greater_equal(std::ranges::count_if(nodes, has_other_entries), majority_of(joined.size));
+      Roster(p).speak_for_group(static_cast<size_t>(std::ranges::count_if(nodes, has_other_entries)));
   for (const ListedNode& listed : nodes) {
     if (!has_other_entries(listed)) {
       claims_.erase(listed.node->address);

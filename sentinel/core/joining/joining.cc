@@ -7,6 +7,7 @@
 #include "common/quorum/majority.h"
 #include "sentinel/core/failover/primary_switch.h"
 #include "sentinel/core/joining/presence.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/monitored/strict_copies.h"
 
 namespace holdfast::sentinel {
@@ -22,8 +23,7 @@ constexpr Millis kLostNodeCounts{4000};
 size_t reached_nodes(const MonitoredPrimary& p) {
   size_t count = 0;
   for_each_member(p, [&](const Node& node) {
-    if (node.command.up() && node.info_current && node.info.member && !node.belongs_to_other_group && !node.is_follower)
-      ++count;
+    if (node.command.up() && node.info_current && node.info.member && node.affiliation.may_be_member()) ++count;
   });
   return count;
 }
@@ -98,7 +98,7 @@ void Joining::look(Step& step, MonitoredPrimary& p) {
   search_.search(step, p, reports);
   settle_group_id(step, p);
   for (const MemberReport& report : reports) step.hear_epoch(report.current_epoch, p);
-  const bool hears_majority = reports.size() + 1 >= majority_of(p.voters());
+  const bool hears_majority = Roster(p).prevails_with(reports.size());
   if (hears_majority && !heard_majority_at_) {
     heard_majority_at_ = step.now;
     search_.probes().want(step);
@@ -134,7 +134,7 @@ void Joining::count_members(Step& step, MonitoredPrimary& p, const Reports& repo
     return report.nodes.size() > reached_ || (reached_ < size_ && std::ranges::any_of(report.nodes, was_never_reached));
   });
   std::erase_if(nodes, [](const NamedNode& node) { return node.loading; });
-  has_majority_of_nodes_ = nodes.size() >= majority_of(options_.size);
+  has_majority_of_nodes_ = Roster(p).speak_for_group(nodes.size());
   joined.has_all_nodes = nodes.size() >= size_;
   joined.primary_has_left =
       joined.has_all_nodes && std::ranges::find(nodes, p.node->address, &NamedNode::address) == nodes.end();
@@ -142,11 +142,11 @@ void Joining::count_members(Step& step, MonitoredPrimary& p, const Reports& repo
   joined.is_searching =
       !search_is_over && (!joined.has_all_nodes || (!p.has_primary() && follows_probed_node(p, search_.probes())));
   joined.has_all_sentinels = reports.size() + 1 >= size_;
-  if (p.settings.quorum_is_majority) p.settings.quorum = static_cast<uint32_t>(majority_of(p.voters()));
+  if (p.settings.quorum_is_majority) p.settings.quorum = static_cast<uint32_t>(Roster(p).majority());
   // A primary that has never answered has the mode of the other members, so that no plain failover overrules a record.
   const auto has_promised = [](const auto& entry) {
     const Node& node = *entry.second;
-    return !node.belongs_to_other_group && node.info.strict && node.info.strict->promised > 0;
+    return !node.affiliation.is_stranger() && node.info.strict && node.info.strict->promised > 0;
   };
   if (!p.node->info_at && std::ranges::any_of(p.replicas, has_promised)) p.node->info.strict.emplace();
   if (p.has_primary()) return;
@@ -215,7 +215,7 @@ std::string Joining::why_not_ready(const Step& step, const MonitoredPrimary& p, 
   if (const auto outsider = outside_supervisor(roll_call_, admission_.listing()))
     return fmt::format("{} does not admit this sentinel, so check its group-members", address_text(*outsider));
   std::string reason;
-  if (const size_t needed = majority_of(p.voters()); sentinels < needed) {
+  if (const size_t needed = Roster(p).majority(); sentinels < needed) {
     reason = fmt::format("{} of {} sentinels have replied, and {} are needed", sentinels, p.voters(), needed);
     for (const auto& [address, heard] : roll_call_.heard()) {
       if (heard.is_admitted && !heard.is_member)
@@ -256,7 +256,7 @@ void Joining::prefer(Step& step, MonitoredPrimary& p, const Endpoint& address) {
   const Probe* probe = search_.probes().at(address);
   if (probe == nullptr || p.group.id || !heard_majority_at_ || p.replicas.contains(address)) return;
   const auto named = as_named_node(p, *probe->node, step.now);
-  if (!named || !named->group_id || probe->node->is_follower) return;
+  if (!named || !named->group_id || probe->node->affiliation.is_unlisted()) return;
   set_group_id(step, p, *named->group_id);
   const Reply info = probe->info;
   observer_.on_info(step, p, search_.admit(step, p, *probe), {.sent = kLongAgo}, info);

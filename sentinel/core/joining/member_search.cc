@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/quorum/majority.h"
 #include "sentinel/core/joining/presence.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/observation/hearsay.h"
 #include "sentinel/core/observation/node_observer.h"
@@ -51,7 +51,7 @@ bool has_other_majority(const Step& step, const MonitoredPrimary& p, const Membe
     if (watcher.name == p.name && watcher.id != step.setup.run_id && !p.peers.contains(watcher.id))
       others.insert(watcher.id);
   }
-  return others.size() >= majority_of(p.joined->size);
+  return Roster(p).speak_for_group(others.size());
 }
 
 bool is_attached_to_primary(const MonitoredPrimary& p, const Node& node) {
@@ -65,7 +65,7 @@ bool leads_listed_majority(const MonitoredPrimary& p, const NodeInfo& info) {
   const auto attached = std::ranges::count_if(info.member->members, [&](const Endpoint& member) {
     return p.joined->listed_nodes.contains(member) && std::ranges::find(info.replicas, member) != info.replicas.end();
   });
-  return static_cast<size_t>(attached) >= majority_of(p.joined->size);
+  return Roster(p).speak_for_group(static_cast<size_t>(attached));
 }
 
 void remember_primary(JoinedGroup& joined, const Endpoint& address) {
@@ -143,7 +143,7 @@ std::set<Endpoint> MemberSearch::listed_nodes(const Step& step, const MonitoredP
 void MemberSearch::keep_unlisted_primaries(MonitoredPrimary& p) {
   std::set<Endpoint>& listed = p.joined->listed_nodes;
   const Node& primary = *p.node;
-  if (primary.info.member && !primary.s_down && !primary.belongs_to_other_group) {
+  if (primary.info.member && !primary.s_down && !primary.affiliation.is_stranger()) {
     unlisted_primaries_[primary.address] = primary.info.member->identity.run;
   }
   for (const auto& [address, probe] : probes_) {
@@ -172,7 +172,7 @@ void MemberSearch::review_nodes(Step& step, MonitoredPrimary& p, const Reports& 
   std::set<Endpoint> foreign = admission_.nodes_of_other_groups();
   for (const auto& [address, replica] : p.replicas) {
     // Hearsay adds a node without the check in found_node().
-    if (!replica->hearsay || !replica->info.member || !remembered_.contains(address)) continue;
+    if (!replica->affiliation.is_unproven() || !replica->info.member || !remembered_.contains(address)) continue;
     if (has_other_majority(step, p, *replica->info.member)) foreign.insert(address);
   }
   joined.listed_nodes = listed_nodes(step, p, reports);
@@ -187,19 +187,19 @@ void MemberSearch::review_nodes(Step& step, MonitoredPrimary& p, const Reports& 
       members.insert(named->process);
   }
   const bool has_vacancy = members.size() < joined.size;
-  p.node->is_follower = false;
+  p.node->affiliation.set_listed(true);
   if (p.node->info.member) members.insert(p.node->info.member->identity.run);
   for (auto& [address, replica] : p.replicas) {
     const std::optional<MemberInfo>& member = replica->info.member;
     if (!member) {
-      replica->is_follower = replica->info_at || !joined.listed_nodes.contains(address);
+      replica->affiliation.set_listed(!replica->info_at && joined.listed_nodes.contains(address));
       continue;
     }
     const RunId& process = member->identity.run;
     const bool keeps_place = has_vacancy && member_processes_.contains(process) && !foreign.contains(address) &&
-                             !replica->belongs_to_other_group;
+                             !replica->affiliation.is_stranger();
     if (keeps_place || joined.listed_nodes.contains(address)) members.insert(process);
-    replica->is_follower = !members.contains(process);
+    replica->affiliation.set_listed(members.contains(process));
   }
   member_processes_ = std::move(members);
   release_strangers(step, p);
@@ -210,10 +210,10 @@ void MemberSearch::release_strangers(Step& step, MonitoredPrimary& p) {
   if (p.failover->before_promotion()) return;
   for (auto entry = p.replicas.begin(); entry != p.replicas.end();) {
     Node& replica = *(entry++)->second;
-    if (!replica.command.up() || !replica.info_current || replica.hearsay) continue;
+    if (!replica.command.up() || !replica.info_current || replica.affiliation.is_unproven()) continue;
     const auto named = as_named_node(p, replica, step.now);
     const bool may_follow = p.follows_group(replica.info) || is_attached_to_primary(p, replica);
-    if (replica.is_follower ? !may_follow : was_taken_out(step, p, replica)) {
+    if (replica.affiliation.is_unlisted() ? !may_follow : was_taken_out(step, p, replica)) {
       departures_.drop_node(step, p, replica, " #it is not a member, and does not follow the group");
     } else if (named && differ(named->group_id, p.group.id) && !is_listed_by_primary(p, replica)) {
       departures_.drop_node(step, p, replica, " #it does not have this group's ID");
@@ -297,8 +297,8 @@ bool MemberSearch::found_node(Step& step, MonitoredPrimary& p, Probe& probe, con
                                    return is_same_process(*entry.second);
                                  });
   if (is_second_address || p.node_at(node.address) != nullptr) return false;
-  node.is_follower = !named || !p.joined->listed_nodes.contains(node.address);
-  if (node.is_follower) {
+  node.affiliation.set_listed(named && p.joined->listed_nodes.contains(node.address));
+  if (node.affiliation.is_unlisted()) {
     // The primary has failed while this sentinel was down, so it cannot confirm the name by which a saved follower knows it.
     const bool is_orphan =
         named && node.info.role == Role::replica && !node.info.link_up && named->group_id == p.group.id;

@@ -45,7 +45,7 @@ std::vector<NamedNode> present_nodes(const MonitoredPrimary& p, Instant now) {
   nodes.reserve(p.replicas.size() + 1);
   const auto add = [&](const Node& node) {
     const auto named = as_named_node(p, node, now);
-    if (named && !node.is_follower && !differ(named->group_id, p.group.id)) add_once(nodes, *named);
+    if (named && !node.affiliation.is_unlisted() && !differ(named->group_id, p.group.id)) add_once(nodes, *named);
   };
   add(*p.node);
   for (const auto& [address, replica] : p.replicas) add(*replica);

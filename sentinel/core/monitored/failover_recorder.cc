@@ -98,9 +98,9 @@ std::vector<CandidateVerdict> judge_replicas(const MonitoredPrimary& primary, co
   }
   for (const ReplicaCandidate& candidate : candidates) {
     const Node& node = *primary.node_at(candidate.address);
-    const std::string_view verdict = node.is_follower     ? "follower"
-                                     : &candidate == best ? "chosen"
-                                                          : verdict_of(candidate, best, state.limits, now);
+    const std::string_view verdict = node.affiliation.is_unlisted() ? "follower"
+                                     : &candidate == best           ? "chosen"
+                                                                    : verdict_of(candidate, best, state.limits, now);
     verdicts.push_back({.address = candidate.address,
                         .run_id = candidate.run_id ? candidate.run_id->str() : std::string(),
                         .priority = node.info.priority,

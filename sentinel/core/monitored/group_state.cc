@@ -27,7 +27,7 @@ Member member_of(const MonitoredPrimary& p, const Node& node, const Timings& tim
   const bool down = is_primary ? p.tenure.failed && p.successor() == nullptr : node.s_down;
   Member member{.candidate = p.candidate(node, timings),
                 .info = &info,
-                .is_ours = !node.belongs_to_other_group && !(node.is_follower && down),
+                .is_ours = !node.affiliation.is_stranger() && !(node.affiliation.is_unlisted() && down),
                 .answers = node.command.up() && node.info_current && !down && node.info_at >= p.tenure.since,
                 .linked_to_the_end = p.was_linked_to_the_end(node, timings),
                 .marks = p.reached_by(node)};
@@ -92,7 +92,7 @@ GroupState state_of_group(const MonitoredPrimary& p, Instant now, const Timings&
   }
   const Node* source = p.successor();
   group.follows_member = source != nullptr && p.node->info_current && source->info_current &&
-                         !p.node->belongs_to_other_group && !p.has_other_group_id(p.node->info);
+                         !p.node->affiliation.is_stranger() && !p.has_other_group_id(p.node->info);
   group.misdirected = group.follows_member && is_misdirected(p, *source, timings);
   return group;
 }

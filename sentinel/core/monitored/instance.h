@@ -10,6 +10,7 @@
 #include "sentinel/core/monitored/link.h"
 #include "sentinel/core/monitored/refusals.h"
 #include "sentinel/core/monitored/written_by.h"
+#include "sentinel/core/rules/affiliation.h"
 #include "sentinel/core/rules/election.h"
 #include "sentinel/core/rules/info_parser.h"
 #include "sentinel/model/host_names.h"
@@ -59,10 +60,7 @@ struct Node {
 
   // SENTINEL RESET has kept it then: the primary has not named it since.
   std::optional<Instant> kept_since;
-  // Only another node has reported it as a member. It is neither announced nor saved until it has proved that itself.
-  bool hearsay = false;
-  // In a joined group: group-members does not admit it. It is moved to each new primary, but never becomes one.
-  bool is_follower = false;
+  Affiliation affiliation;
   // It was found, and clients have not been told yet: they are when it has answered INFO, or then.
   std::optional<Instant> announce_by;
 
@@ -99,10 +97,6 @@ struct Node {
   bool script_kill_sent = false;
   bool guard_late = false;  // as a primary it would refuse writes only after we count it as down
 
-  // Its address has gone to a node of another group (observation/affiliation.h); and
-  // it was seen linked to a stranger, or receiving its data, which leaves no doubt.
-  bool belongs_to_other_group = false;
-  bool seen_joined = false;
   // Replica only. It has become a primary without us while ours was down: an operator's order, or clients write there.
   bool promoted_by_hand = false;
 

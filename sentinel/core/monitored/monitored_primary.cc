@@ -96,9 +96,10 @@ bool MonitoredPrimary::can_be_followed_by(const Node& replica) const {
 // If the primary has never answered, the other members show the group's mode.
 bool MonitoredPrimary::speaks_strict() const {
   if (is_strict()) return true;
-  if (node->info.role && !node->belongs_to_other_group) return node->info.strict.has_value();
-  return std::ranges::any_of(
-      replicas, [](const auto& entry) { return entry.second->info.strict && !entry.second->belongs_to_other_group; });
+  if (node->info.role && !node->affiliation.is_stranger()) return node->info.strict.has_value();
+  return std::ranges::any_of(replicas, [](const auto& entry) {
+    return entry.second->info.strict && !entry.second->affiliation.is_stranger();
+  });
 }
 
 bool MonitoredPrimary::is_primary_itself(const Node& replica) const {
@@ -119,7 +120,7 @@ bool MonitoredPrimary::follows_primary(const Node& replica) const {
 bool MonitoredPrimary::follows_group(const NodeInfo& info) const {
   if (info.role != Role::replica) return false;
   const Node* source = node_at(info.primary);
-  return (source != nullptr && !source->is_follower) || joined->listed_nodes.contains(info.primary) ||
+  return (source != nullptr && !source->affiliation.is_unlisted()) || joined->listed_nodes.contains(info.primary) ||
          std::ranges::find(joined->former_primaries, info.primary) != joined->former_primaries.end();
 }
 
@@ -143,7 +144,7 @@ void MonitoredPrimary::exchange_primary(const Endpoint& address, Instant now) {
   }
   const Endpoint old = node->address;
   node->was_primary = seen_as_primary = true;
-  node->seen_joined = node->belongs_to_other_group && among_strangers;
+  node->affiliation.judge(node->affiliation.is_stranger(), among_strangers);
   node->in_step_until = predecessor->served_at;
   replicas[old] = std::exchange(node, std::move(next));
   replicas.erase(no_primary());
@@ -165,7 +166,7 @@ void MonitoredPrimary::exchange_primary(const Endpoint& address, Instant now) {
     moved.announce_by.reset();
     moved.kept_since.reset();
   };
-  node->hearsay = false;
+  node->affiliation.set_proven(true);
   renew(*node);
   for (auto& [replica_address, replica] : replicas) renew(*replica);
 }
@@ -226,7 +227,7 @@ ReplicaCandidate MonitoredPrimary::candidate(const Node& replica, const Timings&
       .connected = replica.command.up(),
       .last_ok = replica.command.last_ok,
       .info_at = replica.info_current ? replica.info_at : std::nullopt,
-      .priority = replica.is_follower ? 0 : replica.info.priority,
+      .priority = replica.affiliation.is_unlisted() ? 0 : replica.info.priority,
       .offset = replica.info.role == Role::primary ? replica.info.primary_offset : replica.info.offset,
       .place = place_of(replica),
       .loading = replica.info.loading,
@@ -248,20 +249,21 @@ Place MonitoredPrimary::place_of(const Node& replica) const {
   if (has_other_group_id(info)) return Place::foreign;
   const Place place = lineage.place(info);
   if (place < Place::empty && survivor_beside(*this, replica) != nullptr) return Place::empty;
-  if (place == Place::foreign && has_no_reference(*this) && group_id_of(info) && !replica.belongs_to_other_group) {
+  if (place == Place::foreign && has_no_reference(*this) && group_id_of(info) && !replica.affiliation.is_stranger()) {
     return Place::older;
   }
   const bool has_copied =
       (follows_primary(replica) && info.link_up) || info.replication_id == node->info.replication_id;
   if (place == Place::foreign && tenure.standing == Standing::emptied && has_copied) return Place::empty;
-  if (place != Place::foreign || !replica.had_our_data || replica.belongs_to_other_group) return place;
+  if (place != Place::foreign || !replica.had_our_data || replica.affiliation.is_stranger()) return place;
   const bool new_id = info.has_made_up_id() && !info.link_up && info.replicas.empty();
   const bool of_us = info.role == Role::primary || info.primary == node->address;
   return new_id && of_us ? Place::lost : place;
 }
 
 bool MonitoredPrimary::may_promote(const Node& replica) const {
-  return !replica.is_follower && place_of(replica) != Place::foreign && survivor_beside(*this, replica) == nullptr;
+  return !replica.affiliation.is_unlisted() && place_of(replica) != Place::foreign &&
+         survivor_beside(*this, replica) == nullptr;
 }
 
 bool MonitoredPrimary::may_promote_now(const Node& replica, Instant now, const Timings& timings) const {
@@ -424,7 +426,7 @@ bool MonitoredPrimary::lists_other_members(const NodeInfo& info) const {
   const bool has_accepted_source = info.link_up || info.syncing || info.link_down_for;
   if (!follows_group(info) || identity.holding || !has_accepted_source) return true;
   const Node* source = node_at(info.primary);  // it may be that group's too, at an address that is still listed
-  return source != nullptr ? source->belongs_to_other_group : joined->listed_nodes.contains(info.primary);
+  return source != nullptr ? source->affiliation.is_stranger() : joined->listed_nodes.contains(info.primary);
 }
 
 // A node with a joined group's name and another ID is not a member until it has been told to adopt the group's ID.
@@ -455,8 +457,7 @@ void MonitoredPrimary::take_group_id(const RunId& group_id) {
 void MonitoredPrimary::begin_tenure() {
   tenure = Tenure{.elected = node->run_id, .branch = tenure.branch};
   decision = {};
-  node->belongs_to_other_group = has_other_group_id(node->info);
-  node->seen_joined = false;
+  node->affiliation.judge_anew(has_other_group_id(node->info));
 }
 
 bool MonitoredPrimary::knows(const Endpoint& address) const {
@@ -475,7 +476,7 @@ bool MonitoredPrimary::quiet() const {
 
 bool MonitoredPrimary::looks_sane(Instant now, const Timings& timings) const {
   const bool is_up = is_strict() ? node->responds() : !node->s_down && !o_down;
-  return is_up && !node->belongs_to_other_group && node->role_reported == Role::primary && node->info_at &&
+  return is_up && !node->affiliation.is_stranger() && node->role_reported == Role::primary && node->info_at &&
          now - *node->info_at < 2 * timings.info_period;
 }
 

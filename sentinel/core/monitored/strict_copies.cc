@@ -4,7 +4,7 @@
 #include <set>
 #include <string_view>
 
-#include "common/quorum/majority.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/monitored/strict_keepers.h"
 
 namespace holdfast::sentinel {
@@ -34,7 +34,7 @@ std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const N
   if (&node == chosen) return "chosen";
   if (const std::string_view why = why_unreachable(node); !why.empty()) return why;
   if (!counts(p, node, record)) {
-    if (node.is_follower) return "follower";
+    if (node.affiliation.is_unlisted()) return "follower";
     return node.info.strict && !node.info.strict->former_copies.empty() ? "lost-vote" : "no-voter";
   }
   if (chosen == nullptr || !chosen->info.strict) return "suitable";
@@ -44,7 +44,7 @@ std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const N
 }  // namespace
 
 bool reports_voter_id(const Node& node) {
-  return node.command.up() && node.info_current && node.info.strict && !node.belongs_to_other_group;
+  return node.command.up() && node.info_current && node.info.strict && !node.affiliation.is_stranger();
 }
 
 bool cannot_save_promises(const Node& node) {
@@ -55,8 +55,9 @@ bool can_be_fenced(const Node& node) { return reports_voter_id(node) && why_unre
 
 bool has_loading_member(const MonitoredPrimary& p) {
   bool found = false;
-  for_each_member(p,
-                  [&](const Node& node) { found |= reports_voter_id(node) && !node.is_follower && node.info.loading; });
+  for_each_member(p, [&](const Node& node) {
+    found |= reports_voter_id(node) && !node.affiliation.is_unlisted() && node.info.loading;
+  });
   return found;
 }
 
@@ -100,7 +101,7 @@ size_t reachable_voters(const MonitoredPrimary& p, const GroupRecord& record) {
 
 Candidate voter_as_candidate(const MonitoredPrimary& p, const Node& node, DataPosition position) {
   return {.data_age = {~position.epoch, ~static_cast<uint64_t>(position.offset)},
-          .follower = node.is_follower,
+          .follower = node.affiliation.is_unlisted(),
           .outside_site = is_outside_site(node.info.settings, p.node->info.settings),
           .bad_disk = node.has_bad_disk(),
           .priority = node.info.priority,
@@ -109,7 +110,7 @@ Candidate voter_as_candidate(const MonitoredPrimary& p, const Node& node, DataPo
 
 const Node* next_in_strict_mode(const MonitoredPrimary& p) {
   const GroupRecord& record = *p.strict->record;
-  if (live_keepers(p, record) < majority_of(record.keepers.size())) return nullptr;
+  if (!Roster(p).may_save(record)) return nullptr;
   const Node* best = nullptr;
   std::set<RunId> left;
   for (const auto& [address, replica] : p.replicas) {

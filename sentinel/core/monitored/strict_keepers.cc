@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/quorum/majority.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/rules/keeper_id.h"
 
 namespace holdfast::sentinel {
@@ -54,13 +54,13 @@ bool has_replaced_its_keepers(const MonitoredPrimary& p, const GroupRecord& reco
   const std::optional<StrictInfo>& primary = p.node->info.strict;
   const bool is_published = primary && primary->last_records && primary->last_records->published == record;
   const size_t expected = (is_published ? primary->last_records->in_force : record).keepers.size();
-  return static_cast<size_t>(known) < majority_of(record.keepers.size()) &&
+  return static_cast<size_t>(known) < Roster::keepers_needed(record) &&
          static_cast<size_t>(peers) + 1 >= std::max<size_t>(expected, 2);
 }
 
 bool has_lost_its_keepers(Step& step, const MonitoredPrimary& p, const GroupRecord& record) {
   if (has_replaced_its_keepers(p, record)) return true;
-  return record.keepers.size() - gone_keepers(step, p, record).size() < majority_of(record.keepers.size());
+  return record.keepers.size() - gone_keepers(step, p, record).size() < Roster::keepers_needed(record);
 }
 
 bool has_met_all_sentinels(Step& step, const MonitoredPrimary& p) {

@@ -35,14 +35,15 @@ bool seems_to_have_joined_others(const MonitoredPrimary& p, const Node& replica,
   const NodeInfo& info = replica.info;
   if (has_our_record(p, info)) return false;
   const bool foreign =
-      p.lineage.place(info) >= Place::empty || (replica.belongs_to_other_group && !p.lineage.continued_by(info));
+      p.lineage.place(info) >= Place::empty || (replica.affiliation.is_stranger() && !p.lineage.continued_by(info));
   if (!foreign) return false;
   const bool is_new = replica.other_process_at && now - *replica.other_process_at < kJoining;
   const auto is_ours = [&](const Endpoint& address) { return p.node_at(address) != nullptr; };
   if (info.role == Role::replica) {
-    return (info.link_up || info.syncing || is_new || replica.seen_joined) && !is_ours(info.primary);
+    return (info.link_up || info.syncing || is_new || replica.affiliation.was_seen_with_strangers()) &&
+           !is_ours(info.primary);
   }
-  if (replica.seen_joined) return true;  // their own failover has promoted it
+  if (replica.affiliation.was_seen_with_strangers()) return true;  // their own failover has promoted it
   if (has_forgotten_its_role(replica)) return false;
   const bool shows_history = info.previous_id || info.loaded_id;  // that of its files
   const bool may_be_theirs =
@@ -122,10 +123,10 @@ bool is_moving_between_groups(const MonitoredPrimary& p, const Node& replica) {
 // not show its save points, so such a primary is assumed to have some. Until all have replied, the last result stands.
 bool is_cache_group(const MonitoredPrimary& p) {
   const NodeInfo& primary = p.node->info;
-  bool knows_all = primary.role && !p.node->belongs_to_other_group;
+  bool knows_all = primary.role && !p.node->affiliation.is_stranger();
   if (knows_all && (!primary.member || !primary.member->identity.cache)) return false;
   for (const auto& [address, replica] : p.replicas) {
-    if (replica->belongs_to_other_group || replica->is_follower) continue;
+    if (!replica->affiliation.may_be_member()) continue;
     const NodeInfo& info = replica->info;
     if (info.member ? !info.member->identity.cache : info.logs_writes) return false;
     knows_all &= info.role.has_value();
@@ -135,19 +136,17 @@ bool is_cache_group(const MonitoredPrimary& p) {
 
 }  // namespace
 
-bool may_command(const Node& node) {
-  return node.command.up() && node.identified && !node.belongs_to_other_group && !node.hearsay;
-}
+bool may_command(const Node& node) { return node.command.up() && node.identified && node.affiliation.is_ours(); }
 
 void note_affiliation(Step& step, const MonitoredPrimary& p, Node& replica) {
   const NodeInfo& info = replica.info;
-  replica.belongs_to_other_group =
+  const bool has_left =
       can_compare_group_ids(p, info) ? p.has_other_group_id(info) : seems_to_have_joined_others(p, replica, step.now);
-  replica.belongs_to_other_group |= replica.is_follower && !p.follows_group(info);
-  if (replica.hearsay && group_id_of(info) && !proves_membership(step, p, replica))
-    replica.belongs_to_other_group = true;
-  const bool linked = info.role == Role::replica && (info.link_up || info.syncing);
-  replica.seen_joined = replica.belongs_to_other_group && (replica.seen_joined || linked);
+  const bool is_linked = info.role == Role::replica && (info.link_up || info.syncing);
+  const Affiliation before = replica.affiliation;
+  replica.affiliation.judge(has_left || (before.is_unlisted() && !p.follows_group(info)), is_linked);
+  if (!before.is_unproven() || !group_id_of(info) || proves_membership(step, p, replica)) return;
+  replica.affiliation.judge(true, is_linked || before.was_seen_with_strangers());
 }
 
 // A process is judged once, when it has loaded its data. Only a stranger can still turn out to be the group's own.
@@ -168,8 +167,8 @@ bool note_tenure(Step& step, MonitoredPrimary& p) {
     p.data = {};
   }
   const bool was_stranger = tenure.standing == Standing::stranger;
-  node.belongs_to_other_group = standing == Standing::stranger;
-  if (node.belongs_to_other_group && was_stranger) {
+  node.affiliation.judge_anew(standing == Standing::stranger);
+  if (node.affiliation.is_stranger() && was_stranger) {
     tenure.process = node.run_id;
     return false;
   }
@@ -179,15 +178,14 @@ bool note_tenure(Step& step, MonitoredPrimary& p) {
                   .served_before = p.served_at,
                   .branch = tenure.branch};
   note_service(step, p);
-  node.seen_joined = false;
-  if (node.belongs_to_other_group) step.notify(Event::address_reused, p);
+  if (node.affiliation.is_stranger()) step.notify(Event::address_reused, p);
   return standing != Standing::trusted;
 }
 
 void learn_group(Step& step, MonitoredPrimary& p, const Node& node) {
   const bool is_primary = &node == p.node.get();
   const bool serves = is_primary && node.info.role == Role::primary && !node.info.loading;
-  if (node.belongs_to_other_group) return;
+  if (node.affiliation.is_stranger()) return;
   if (is_primary && !node.info.loading && !p.group.primary_reached_at) p.group.primary_reached_at = step.now;
   if (const bool is_cache = is_cache_group(p); is_cache != p.group.is_cache) {
     p.group.is_cache = is_cache;

@@ -10,7 +10,7 @@ namespace holdfast::sentinel {
 // process is only polled. One that refuses INFO, as Redis does during a script, keeps its last affiliation.
 bool may_command(const Node& node);
 
-// Updates Node::belongs_to_other_group after INFO of a replica.
+// Updates the affiliation of a replica after its INFO.
 void note_affiliation(Step& step, const MonitoredPrimary& p, Node& replica);
 
 // Updates the primary's standing after its INFO. Returns true if it has newly come into doubt.

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/quorum/majority.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/monitored/strict_keepers.h"
 #include "sentinel/core/rules/adapter.h"
 
@@ -20,8 +20,7 @@ constexpr int kMostRejections = 8;
 bool may_miss_voters(const MonitoredPrimary& p, const Node& node) {
   if (!node.info.strict || node.info.strict->promised == 0 || p.failover->before_promotion()) return false;
   if (!p.is_strict() || !p.node->info.strict || !p.node->info.strict->serves()) return true;
-  const GroupRecord& record = *p.strict->record;
-  return live_keepers(p, record) < majority_of(record.keepers.size());
+  return !Roster(p).may_save(*p.strict->record);
 }
 
 // A replica that attaches to the old primary around a failover would stay behind that node, and never become a candidate or
@@ -40,7 +39,7 @@ void ask_by_hearsay(Step& step, MonitoredPrimary& p, const Endpoint& given, cons
   const Endpoint address = step.known(given, reporter);
   if (evidence == Evidence::list && p.forgotten.contains(address)) return;
   if (p.node_at(address) != nullptr || p.is_second_address(address, step.now)) return;
-  p.replicas.emplace(address, new_node(address, step.now)).first->second->hearsay = true;
+  p.replicas.emplace(address, new_node(address, step.now)).first->second->affiliation.set_proven(false);
 }
 
 // A primary that is down or has lost its state file reports no members, but a peer that has kept its files does.
@@ -58,13 +57,13 @@ void learn_members_from_peers(Step& step, MonitoredPrimary& p) {
 bool is_proven_member(const Step& step, const MonitoredPrimary& p, const Endpoint& address) {
   const Node* node = p.node_at(address);
   if (node == nullptr) return p.is_second_address(address, step.now);
-  return !node->hearsay && (node == p.node.get() || !node->belongs_to_other_group);
+  return !node->affiliation.is_unproven() && (node == p.node.get() || !node->affiliation.is_stranger());
 }
 
 // Replication is configured, so it shows where an operator or a sentinel wants the node to be.
 bool replicates_with_group(const Step& step, const MonitoredPrimary& p, const Node& node) {
   if (node.info.role == Role::replica && is_proven_member(step, p, node.info.primary)) return true;
-  if (p.node->belongs_to_other_group) return false;
+  if (p.node->affiliation.is_stranger()) return false;
   const NodeInfo& primary = p.node->info;
   return (primary.role == Role::replica && primary.primary == node.address && group_id_of(node.info)) ||
          std::ranges::find(primary.replicas, node.address) != primary.replicas.end();
@@ -89,11 +88,11 @@ bool is_no_longer_awaited(Step& step, const MonitoredPrimary& p, const Node& nod
 
 // Returns false if the node is to be dropped.
 bool judge_hearsay(Step& step, MonitoredPrimary& p, Node& node) {
-  if (!node.belongs_to_other_group && (!node.info_current || node.info.loading)) {
+  if (!node.affiliation.is_stranger() && (!node.info_current || node.info.loading)) {
     return !is_no_longer_awaited(step, p, node);
   }
   if (proves_membership(step, p, node)) {
-    node.hearsay = false;
+    node.affiliation.set_proven(true);
     p.forgotten.erase(node.address);
     step.notify(Event::slave, p, node);
     step.save_soon();
@@ -117,7 +116,7 @@ bool is_supervised_by_others(const Step& step, const MonitoredPrimary& p, const 
 }
 
 void learn_members(Step& step, MonitoredPrimary& p, const Node& node) {
-  if (!node.info.member || node.belongs_to_other_group) return;
+  if (!node.info.member || node.affiliation.is_stranger()) return;
   const auto ask = [&](const Endpoint& given) { ask_by_hearsay(step, p, given, node.address); };
   const auto ask_linked = [&](const Endpoint& given) {
     ask_by_hearsay(step, p, given, node.address, Evidence::replication);
@@ -137,7 +136,7 @@ void learn_members(Step& step, MonitoredPrimary& p, const Node& node) {
 }
 
 bool proves_membership(Step& step, const MonitoredPrimary& p, const Node& node) {
-  if (node.belongs_to_other_group || p.has_other_group_id(node.info)) return false;
+  if (node.affiliation.is_stranger() || p.has_other_group_id(node.info)) return false;
   if (!group_id_of(node.info)) return replicates_with_group(step, p, node);
   const MemberInfo& member = *node.info.member;
   const bool has_our_name = member.identity.name == p.name;
@@ -150,7 +149,7 @@ bool proves_membership(Step& step, const MonitoredPrimary& p, const Node& node) 
 void check_hearsay(Step& step, MonitoredPrimary& p, Connections& connections) {
   for (auto entry = p.replicas.begin(); entry != p.replicas.end();) {
     Node& node = *entry->second;
-    if (node.hearsay && !judge_hearsay(step, p, node) && p.failover->promoted != &node) {
+    if (node.affiliation.is_unproven() && !judge_hearsay(step, p, node) && p.failover->promoted != &node) {
       connections.close(step, node);
       entry = p.replicas.erase(entry);
     } else {

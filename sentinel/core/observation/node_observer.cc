@@ -72,7 +72,7 @@ bool shows_newest_data(const Step& step, const MonitoredPrimary& p) {
 // In strict mode, a primary does not list a replica that is fenced or refuses to follow it. Such a replica waits for a
 // sentinel's order, and the next election may need it.
 bool may_be_unlisted_member(const MonitoredPrimary& p, const Node& replica) {
-  if (!p.is_strict() || replica.belongs_to_other_group) return false;
+  if (!p.is_strict() || replica.affiliation.is_stranger()) return false;
   const GroupRecord& record = *p.strict->record;
   return replica.announce_by || can_be_fenced(replica) || reachable_voters(p, record) < record.voters.size();
 }
@@ -227,8 +227,7 @@ void NodeObserver::disconnected(Step& step, MonitoredPrimary& p, Node& node, Lin
 }
 
 bool NodeObserver::speaks_for_group(const MonitoredPrimary& p, const Node& node) {
-  return node.identified && !node.belongs_to_other_group && !node.hearsay &&
-         (&node == p.node.get() || node.info_current);
+  return node.identified && node.affiliation.is_ours() && (&node == p.node.get() || node.info_current);
 }
 
 // If a link that worked is refused now, the process is gone and not the network. The kernel closes a dying process's
@@ -249,7 +248,7 @@ void NodeObserver::on_ping(Step& step, MonitoredPrimary& p, Node& node, const Pe
                            const Reply& reply) {
   const bool ok = connections_.answered_ping(step, node.command, request, reply);
   const bool serving = ok && (reply.type == Reply::Type::status || reports_hung_disk(reply));
-  if (serving && &node == p.node.get() && !node.belongs_to_other_group)
+  if (serving && &node == p.node.get() && !node.affiliation.is_stranger())
     p.served_at = std::max(p.served_at.value_or(request.sent), request.sent);
   if (ok) note_alive(step, p, node, serving);
   node.refuses_writes = !ok && reply.is_error() && reply.text.starts_with("MISCONF");
@@ -323,7 +322,7 @@ NodeObserver::Info NodeObserver::on_info(Step& step, MonitoredPrimary& p, Node& 
       step.keep_data(p);
     }
     if (note_tenure(step, p)) want_info_of_replicas(step, p);
-    if (node.belongs_to_other_group) return new_process ? Info::of_new_process : Info::of_same_process;
+    if (node.affiliation.is_stranger()) return new_process ? Info::of_new_process : Info::of_same_process;
     if (node.info.role == Role::primary) note_replicas(step, p);
     judge_guard(step, p);
   } else {
@@ -452,7 +451,8 @@ void NodeObserver::note_role(Step& step, MonitoredPrimary& p, Node& node, Role r
   node.role_reported = role;
   if (!changed) return;
   node.role_reported_since = step.now;
-  if (node.hearsay) return;  // It has not been announced, and may be dropped and asked again every second.
+  if (node.affiliation.is_unproven())
+    return;  // It has not been announced, and may be dropped and asked again every second.
   step.notify(role == configured ? Event::role_change : Event::role_change_end, p, node,
               fmt::format(" new reported role is {}", role == Role::primary ? "master" : "slave"));
 }
@@ -463,7 +463,7 @@ void NodeObserver::note_promotion_by_hand(const MonitoredPrimary& p, Node& node,
                                           bool new_process) {
   const NodeInfo& info = node.info;
   const bool was_replica_before = info.previous_id && info.has_made_up_id();  // in this process
-  if (!is_serving(info) || node.belongs_to_other_group) {
+  if (!is_serving(info) || node.affiliation.is_stranger()) {
     node.promoted_by_hand = false;
   } else if (new_process || !before.role) {
     node.promoted_by_hand = p.node->s_down && was_replica_before;

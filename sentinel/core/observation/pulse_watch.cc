@@ -20,7 +20,7 @@ constexpr Millis kPulseDenied{30000};
 constexpr Millis kAnnounceBusy{1000};  // or half of down-after, if that is shorter
 
 bool wants_pulse(const MonitoredPrimary& p, const Node& node) {
-  return p.settings.busy_limit() > Millis(0) && node.info.has_pulse && !node.belongs_to_other_group && !node.hearsay;
+  return p.settings.busy_limit() > Millis(0) && node.info.has_pulse && node.affiliation.is_ours();
 }
 
 // A node that is down must serve again to be up, because a failover may have begun. A failing disk is no excuse either.

@@ -11,13 +11,12 @@ namespace {
 // An operator changes one node after the other, so a difference must last this many INFO periods, which is a minute.
 constexpr int kPeriodsBeforeWarning = 6;
 
-bool could_take_over(const Node& replica) {
-  return replica.info.priority != 0 && !replica.is_follower && !replica.hearsay && !replica.belongs_to_other_group;
-}
+bool could_take_over(const Node& replica) { return replica.info.priority != 0 && replica.affiliation.is_member(); }
 
 // Redis turns its AOF off during a full sync.
 bool shows_its_settings(const Node& node) {
-  return node.info_current && !node.s_down && !node.info.loading && !node.info.syncing && !node.belongs_to_other_group;
+  return node.info_current && !node.s_down && !node.info.loading && !node.info.syncing &&
+         !node.affiliation.is_stranger();
 }
 
 // A primary never sends an older Holdfast what it would skip, but it cannot tell which modules Redis or Valkey has.

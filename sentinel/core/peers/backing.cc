@@ -19,7 +19,8 @@ Instant end_of_search(const MonitoredPrimary& p) {
   if (!since || p.abstains()) return kNever;
   if (!p.joined) return *since + GroupIdentity::kListening;
   if (p.joined->has_all_nodes) return *since;
-  const auto replicas = std::ranges::count_if(p.replicas, [](const auto& entry) { return !entry.second->is_follower; });
+  const auto replicas =
+      std::ranges::count_if(p.replicas, [](const auto& entry) { return !entry.second->affiliation.is_unlisted(); });
   const bool knows_most = 1 + static_cast<size_t>(replicas) >= majority_of(p.joined->min_voters);
   return *since + (knows_most || p.group.is_cache ? p.settings.down_after : p.settings.waits_for_data());
 }

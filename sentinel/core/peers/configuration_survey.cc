@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "common/base/text.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/peers/peers.h"
-#include "sentinel/core/rules/quorum.h"
 
 namespace holdfast::sentinel {
 
@@ -118,7 +118,7 @@ bool ConfigurationSurvey::confirms(const MonitoredPrimary& p, const PeerView& vi
 
 bool ConfigurationSurvey::is_confirmed(const MonitoredPrimary& p, Instant since) {
   const auto agrees = [&](const auto& entry) { return confirms(p, entry.second, since); };
-  return 1 + static_cast<size_t>(std::ranges::count_if(p.peers, agrees)) >= majority_of(p.voters());
+  return Roster(p).prevails_with(static_cast<size_t>(std::ranges::count_if(p.peers, agrees)));
 }
 
 // A majority must have our configuration and must not have voted in a later epoch. A newer configuration needs an
@@ -126,7 +126,7 @@ bool ConfigurationSurvey::is_confirmed(const MonitoredPrimary& p, Instant since)
 // if ordered to, so all peers that are up must have answered, and none may be performing a failover.
 bool ConfigurationSurvey::is_newest_by_answers(const MonitoredPrimary& p, Instant since) {
   if (p.candidacy->vote.epoch > *p.config_epoch) return false;
-  size_t agreeing = 1;
+  size_t agreeing = 0;
   for (const auto& [id, view] : p.peers) {
     if (view.s_down) continue;
     if (view.configuration_asked < since || view.answered_at_work) return false;
@@ -135,19 +135,19 @@ bool ConfigurationSurvey::is_newest_by_answers(const MonitoredPrimary& p, Instan
       ++agreeing;
     }
   }
-  return agreeing >= majority_of(p.voters());
+  return Roster(p).prevails_with(agreeing);
 }
 
 bool ConfigurationSurvey::is_newest_by_hellos(const Step& step, const MonitoredPrimary& p, Instant since) {
   const Instant after = since + step.timings.publish_period / 2;
-  size_t agreeing = 1;
+  size_t agreeing = 0;
   for (const auto& [id, view] : p.peers) {
     if (view.last_hello >= after && view.hello_config_epoch == *p.config_epoch &&
         view.hello_primary == p.node->address) {
       ++agreeing;
     }
   }
-  return agreeing >= majority_of(p.voters());
+  return Roster(p).prevails_with(agreeing);
 }
 
 }  // namespace holdfast::sentinel

@@ -20,7 +20,7 @@ bool may_be_from_copied_group(const MonitoredPrimary& p, const Endpoint& primary
   if (!p.joined) return false;
   const Node* node = p.node_at(primary);
   if (node != nullptr && p.lists_other_members(node->info)) return true;
-  return (node == nullptr || node->is_follower) && !p.joined->listed_nodes.contains(primary);
+  return (node == nullptr || node->affiliation.is_unlisted()) && !p.joined->listed_nodes.contains(primary);
 }
 
 }  // namespace
@@ -44,10 +44,10 @@ void HelloExchange::publish(Step& step, MonitoredPrimary& p) {
   // During a hand-over the primary holds back PUBLISH as well, which would block our next requests. So does a fenced node.
   const bool fencing = p.failover->succession && p.failover->leading() && p.failover->before_promotion();
   const bool open = p.failover->handover.phase == Handover::Phase::none && !fencing;
-  if (open && p.node->identified && !p.node->belongs_to_other_group) tell(*p.node, usual);
+  if (open && p.node->identified && !p.node->affiliation.is_stranger()) tell(*p.node, usual);
   // A node that belongs to another group by now must not tell that group's sentinels about us.
   for (auto& [address, replica] : p.replicas) {
-    if (replica->info_current && !replica->belongs_to_other_group && !replica->hearsay && !fencing)
+    if (replica->info_current && replica->affiliation.is_ours() && !fencing)
       tell(*replica, replica->role_change->misplaced_since ? usual : rare);
   }
   for (auto& [id, view] : p.peers) {

@@ -19,7 +19,8 @@ struct UnlinkedFollower : Part {
     p.tenure.branch = id('7');
     p.decision.kind = Decision::Kind::keep;
     follower.command.state = Link::State::up;
-    follower.is_follower = follower.identified = follower.info_current = true;
+    follower.affiliation.set_listed(false);
+    follower.identified = follower.info_current = true;
     follower.info_at = now;
     server.follows = kPrimary;
     server.link_up = false;
@@ -44,13 +45,13 @@ struct UnlinkedFollower : Part {
 TEST_F(UnlinkedFollower, IsKnownByItsEntriesAfterARestart) {
   server.link_down_seconds = -1;
   EXPECT_FALSE(gets_order_with(kOtherEntry));
-  EXPECT_TRUE(follower.belongs_to_other_group);
+  EXPECT_TRUE(follower.affiliation.is_stranger());
   EXPECT_TRUE(gets_order_with(kOwnEntry));
 }
 
 TEST_F(UnlinkedFollower, GetsNoOrderThatCouldEndItsNextHold) {
   EXPECT_FALSE(gets_order_with(kOtherEntry));
-  EXPECT_FALSE(follower.belongs_to_other_group) << "a failover must still move it if the group has new entries";
+  EXPECT_FALSE(follower.affiliation.is_stranger()) << "a failover must still move it if the group has new entries";
   server.link_up = true;
   EXPECT_TRUE(gets_order_with(kOtherEntry));
 }
