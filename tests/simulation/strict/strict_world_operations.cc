@@ -108,6 +108,7 @@ void StrictWorld::wipe(HoldfastNode& node) {
   if (!node.is_strict_member() || !may_lose(node)) return;
   crash(node, HoldfastNode::Crash::killed, false, between(10, 3000));
   has_lost_voter_ = true;
+  last_voter_ids_.erase(node.host);
   node.wipe();
 }
 
@@ -157,7 +158,7 @@ void StrictWorld::end_reuse(HoldfastNode& node) {
   node.crash(HoldfastNode::Crash::killed, false);
   node.disk() = own_disks_[node.host];
   node.group = 0;
-  node.start();
+  start(node);
 }
 
 // --- The mode. One sentinel may miss the pause, and one replica may be in its first sync when it ends.

@@ -11,6 +11,7 @@
 
 #include "common/base/text.h"
 #include "node/role/role_machine.h"
+#include "tests/support/fake_boot_memory.h"
 #include "tests/support/faulty_file_system.h"
 #include "tests/support/memory_state_store.h"
 #include "tests/unit/node/replication/test_util.h"
@@ -75,6 +76,9 @@ struct FakeRoleEnvironment final : RoleHost, RoleLinks {
   void freeze_data(bool) override {}
   std::optional<int64_t> durable_replication_offset() const override { return durable_offset; }
   int64_t recorded_replication_offset() const override { return 0; }
+  std::optional<int64_t> flushed_replication_offset() const override { return flushed_offset; }
+  WallTime loaded_aof_synced_at() const override { return synced_at; }
+  BootMemory* boot_memory() override { return &memory; }
   void record_position() override {}
   void sync_log_soon() override {}
   void sync_each_write(bool) override {}
@@ -109,6 +113,9 @@ struct FakeRoleEnvironment final : RoleHost, RoleLinks {
   int stream_db = 0;
   bool keys = false, command_running = false, paused = false, replacing_dataset = false, waits_ended = false;
   std::optional<int64_t> durable_offset;  // empty: there is no AOF
+  std::optional<int64_t> flushed_offset;
+  WallTime synced_at{};
+  test::FakeBootMemory memory;
   std::optional<AofProgress> aof;
   std::string site;  // each start and stop
   int link_kills = 0;

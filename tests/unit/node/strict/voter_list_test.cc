@@ -145,6 +145,28 @@ TEST_F(VoterListTest, AnIdlePrimaryNoticesAPartition) {
   EXPECT_FALSE(list_->partitioned());
 }
 
+TEST_F(VoterListTest, ASilentVoterSoonLeavesAlthoughNoWriteWaitsForIt) {
+  begin({kSelf, kA, kB});
+  ack(kB, 100);
+  look(VoterList::kAbsence - Millis(1));
+  ack(kA, 100);
+  EXPECT_EQ(list_->published().voters.size(), 3);
+  look(Millis(1));
+  EXPECT_EQ(list_->published().voters, (std::vector{kSelf, kA}));
+}
+
+TEST_F(VoterListTest, TheTimeToFollowANewPrimaryDoesNotRunWhileThatStandsStill) {
+  list_.emplace(GroupRecord{7, 0, {kSelf, kA, kB}, kKeepers}, kSelf, 100, false, now_);
+  list_->attached(kA, now_);
+  ack(kA, 100);
+  now_ += Millis(800);
+  list_->stood_still(Millis(800), now_);
+  look(Millis(900));
+  EXPECT_EQ(list_->published().voters.size(), 3);
+  look(Millis(100));
+  EXPECT_EQ(list_->published().voters, (std::vector{kSelf, kA}));
+}
+
 TEST_F(VoterListTest, OfSeveralLostVotersTheOneThatFellSilentFirstLeavesFirst) {
   begin({kSelf, kA, kB});
   ack(kB, 100);

@@ -1,0 +1,167 @@
+"""Runs configs/recommended on three hosts whose power can be cut, with a proxy on a fourth. Needs what hosts.py needs."""
+
+import contextlib
+import itertools
+import random
+import re
+import subprocess
+import threading
+import time
+
+from fault_group import FaultGroup, Machine, Member
+from faulty_disk import LAYER, power_cut
+from harness import ROOT, Server, Workspace, patience, poll
+from hosts import Host, Network
+from proxies import PlainClient
+
+OPEN = "protected-mode no\n"  # The samples' password is left out, and the namespaces reach only each other.
+KEY = re.compile(rb"write:(\d+);")
+
+
+def recommended(name: str, hosts: list[Host]) -> str:
+    text = (ROOT / f"configs/recommended/{name}.conf").read_text().replace("mymaster", "g")
+    for number, host in enumerate(hosts, 1):
+        text = text.replace(f"10.0.0.{number}", host.address)
+    return re.sub(r"(?m)^\S+ /etc/.*\n", "", text)
+
+
+class PoweredMember(Member):
+    """Its disk records what was synced, and its config file is on that disk."""
+
+    def __init__(self, space: Workspace, role: str, number: int, host: Host) -> None:
+        super().__init__(space, role, number, host)
+        self.journal, self.boot_id = (space.folder / f"{self.name}.{suffix}" for suffix in ("journal", "boot"))
+        self.boot_id.write_text("0")
+        self.starts = 0
+        self.disk()
+        self.environment = {"LD_PRELOAD": str(LAYER), "FAULTY_DISK_ROOT": str(self.folder.resolve()),
+                            "FAULTY_DISK_JOURNAL": str(self.journal), "FAULTY_DISK_KERNEL": str(self.boot_id),
+                            "FAULTY_DISK_RULES": f"{self.folder}.rules"}
+
+    def start(self, conf: str = "", wait: bool = False) -> None:
+        path = self.folder / f"{self.role}.conf"
+        if conf:
+            path.write_text(conf)
+        self.starts += 1
+        argv = [self.space.binary(self.role), path, "--dir", self.folder]
+        with self.host:
+            self.process = Server(f"{self.name}-{self.starts}", argv, self.space.folder,
+                                  {"node": 6379, "sentinel": 26379}[self.role], env=self.environment)
+            self.space.processes.append(self.process)
+            if wait:
+                self.process.wait_ready()
+
+    def kill(self) -> None:
+        """A call that the journal has missed would leave a gap in it, so all files count as written back in that case."""
+        self.process.kill()
+        if self.journal.exists() and power_cut.Disk.read(self.journal).differences(self.folder):
+            self.journal.unlink()
+
+    def lose_power(self, rng: random.Random) -> set[int]:
+        """Discards unsynced bytes of the process, which must have been killed. Returns the writes that it had synced."""
+        disk = power_cut.Disk.read(self.journal)
+        synced = {int(n) for path, file in disk.durable.items() if file and ".aof" in path for n in KEY.findall(file.durable)}
+        power_cut.power_cut(self.journal, self.folder, rng.random())
+        self.boot_id.write_text(str(int(self.boot_id.read_text()) + 1))
+        return synced
+
+    def written(self) -> set[int]:
+        found: set[int] = set()
+        for path in self.folder.glob("appendonlydir/*.aof"):
+            with contextlib.suppress(FileNotFoundError):
+                found |= set(map(int, KEY.findall(path.read_bytes())))
+        return found
+
+
+class PoweredGroup(FaultGroup):
+    def __init__(self, space: Workspace, ends: contextlib.ExitStack, node_conf: str = "", sentinel_conf: str = "") -> None:
+        self.space, self.strict = space, True
+        *hosts, self.client_host = ends.enter_context(Network(4))
+        self.nodes = [PoweredMember(space, "node", i, host) for i, host in enumerate(hosts, 1)]
+        self.sentinels = [PoweredMember(space, "sentinel", i, host) for i, host in enumerate(hosts, 1)]
+        self.members = self.nodes + self.sentinels
+        self.machines = [Machine(f"machine{i}", *pair) for i, pair in enumerate(zip(self.nodes, self.sentinels), 1)]
+        for member in self.members:
+            member.start(recommended(member.role, hosts) + OPEN + (node_conf if member.role == "node" else sentinel_conf), wait=True)
+        poll(lambda: all(self.sentinel_call(each, "GET-MASTER-ADDR-BY-NAME", "g") for each in self.sentinels), 60, "a primary")
+        self.wait_whole(saved=True)
+        path = space.subfolder("proxy") / "proxy.conf"
+        path.write_text(recommended("proxy", hosts))
+        with self.client_host:
+            proxy = Server("proxy", [space.binary("sentinel"), path, "--proxy"], path.parent, 6379)
+            space.processes.append(proxy)
+            proxy.wait_ready()
+
+    @staticmethod
+    def sentinel_call(sentinel: Member, *words: object) -> object:
+        with sentinel.host, PlainClient(26379) as client:
+            return client("SENTINEL", *words)
+
+    def primary(self) -> Member | None:
+        named = [self.sentinel_call(each, "GET-MASTER-ADDR-BY-NAME", "g") for each in self.sentinels]
+        return super().primary() if all(named) else None
+
+    def proxy_client(self) -> PlainClient:
+        with self.client_host:
+            return PlainClient(6379)
+
+    def status(self, machine: Machine) -> str:
+        with machine.sentinel.host:
+            argv = [self.space.binary("sentinel"), "--status", "127.0.0.1:26379"]
+            return subprocess.run(argv, capture_output=True, text=True, timeout=patience(20), check=False).stdout
+
+    def cut_power(self, machines: list[Machine], rng: random.Random) -> set[int]:
+        """Stops the machines at one instant, and tells nobody. Returns the writes that their nodes had synced."""
+        members = [member for machine in machines for member in machine.members]
+        for member in members:
+            member.process.pause()
+        for machine in machines:
+            machine.node.host.unplug()
+        for member in members:
+            member.process.kill()
+        return set().union(*(member.lose_power(rng) for member in members))
+
+    @staticmethod
+    def boot(machines: list[Machine]) -> None:
+        for machine in machines:
+            machine.node.host.plug()
+            for member in machine.members:
+                member.start()
+
+
+class NumberingWriter(threading.Thread):
+    """Sets one numbered key after another through the proxy. It reconnects, but never repeats a write."""
+
+    def __init__(self, group: PoweredGroup) -> None:
+        super().__init__(daemon=True)
+        self.group = group
+        self.acknowledged: dict[int, tuple[float, int]] = {}  # This has the Unix time and the connection of each write.
+        self.last = (0.0, 0)
+        self._done = threading.Event()
+        self.start()
+
+    def run(self) -> None:
+        numbers = itertools.count(1)
+        for connection in itertools.count(1):
+            with contextlib.suppress(OSError), self.group.proxy_client() as client:
+                while not self._done.wait(0.01):
+                    if client("SET", f"write:{(number := next(numbers))};", 1) == "OK":
+                        self.last = self.acknowledged[number] = (time.time(), connection)
+            if self._done.wait(0.05):
+                return
+
+    def wait_write(self, after: float) -> float:
+        """Returns the time of the first acknowledgement after this Unix time."""
+        poll(lambda: self.last[0] > after, 60, "a write is acknowledged")
+        return min(at for at, _ in list(self.acknowledged.values()) if at > after)
+
+    def take_lost(self) -> dict[int, tuple[float, int]]:
+        """Returns the acknowledged writes that the group does not have, and forgets them."""
+        numbers = list(self.acknowledged)
+        with self.group.proxy_client() as client:
+            present = {int(key[6:-1]) for key in client("KEYS", "write:*")}
+        return {number: self.acknowledged.pop(number) for number in numbers if number not in present}
+
+    def stop(self) -> None:
+        self._done.set()
+        self.join()

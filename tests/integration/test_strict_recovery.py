@@ -1,0 +1,144 @@
+"""The recommended group recovers from power cuts and crashes of several members without an operator, and says what it lost.
+
+HOLDFAST_RECOVERY_ROUNDS  The number of random faults in the long test; 20 by default.
+"""
+
+import calendar
+import contextlib
+import http.client
+import os
+import random
+import re
+import time
+from collections.abc import Iterator
+
+import pytest
+
+import hosts
+from fault_group import Machine
+from harness import Workspace, poll
+from powered_group import NumberingWriter, PoweredGroup
+from tiers import long
+
+pytestmark = pytest.mark.ours
+
+LOSS = re.compile(r"Writes since (\d+-\d+-\d+ \d+:\d+:\d+) UTC may have been lost")
+
+
+@contextlib.contextmanager
+def written_group(space: Workspace, node_conf: str = "", sentinel_conf: str = "") -> Iterator[tuple[PoweredGroup, NumberingWriter]]:
+    if reason := hosts.available():
+        pytest.skip(reason)
+    with contextlib.ExitStack() as ends:
+        group = PoweredGroup(space, ends, node_conf, sentinel_conf)
+        writer = NumberingWriter(group)
+        ends.callback(writer.stop)
+        poll(lambda: len(writer.acknowledged) > 30, 60, "the writer has begun")
+        yield group, writer
+
+
+def wait_loaded(machines: list[Machine]) -> float:
+    """Returns the Unix time by which the nodes had loaded their data."""
+    for machine in machines:
+        with machine.node.host:
+            machine.node.process.wait_ready()
+    return time.time()
+
+
+def reported_since(group: PoweredGroup, machine: Machine) -> int | None:
+    found = LOSS.search(group.status(machine))
+    return found and calendar.timegm(time.strptime(found[1], "%Y-%m-%d %H:%M:%S"))
+
+
+def survive(group: PoweredGroup, writer: NumberingWriter, rng: random.Random, count: int, cuts_power: bool) -> tuple[float, int]:
+    """Returns the seconds from the last load to the next write, and the number of acknowledged writes that were lost."""
+    machines = rng.sample(group.machines, count)
+    if cuts_power:
+        safe = group.cut_power(machines, rng).union(*(node.written() for node in group.nodes if node.process.running()))
+        time.sleep(rng.uniform(0, 2))
+        group.boot(machines)
+    else:
+        for machine in machines:
+            machine.node.process.pause()
+        for machine in machines:
+            machine.node.kill()
+        safe = set(writer.acknowledged)
+        time.sleep(rng.uniform(0, 2))
+        for machine in machines:
+            machine.node.start()
+    loaded = wait_loaded(machines)
+    pause = writer.wait_write(loaded) - loaded
+    group.wait_whole()
+    lost = writer.take_lost()
+    assert not lost.keys() & safe, "these writes were on a disk"
+    if lost:
+        assert cuts_power and count > 1
+        assert all(connection < writer.last[1] for _, connection in lost.values()), "the proxy must disconnect such a client"
+        first = min(at for at, _ in lost.values())
+        for machine in group.machines:
+            poll(lambda m=machine: first - 10 < (reported_since(group, m) or 0) <= first, 20, "the status reports the loss", 0.2)
+    return pause, len(lost)
+
+
+@pytest.mark.parametrize("count", [long(2), 3])
+def test_killed_nodes_keep_their_votes_and_lose_nothing(space: Workspace, count: int) -> None:
+    with written_group(space) as (group, writer):
+        survive(group, writer, random.Random(count), count, cuts_power=False)
+
+
+@pytest.mark.parametrize("count", [long(2), 3])
+def test_a_power_cut_loses_only_unsynced_writes_and_is_reported(space: Workspace, count: int) -> None:
+    with written_group(space, sentinel_conf="http-port 9369\n") as (group, writer):
+        survive(group, writer, random.Random(count), count, cuts_power=True)
+        if count < 3:
+            return  # A primary that survives may continue without an election.
+        for sentinel in group.sentinels:
+            sentinel.process.wait_log("+possible-loss master g ")
+        with sentinel.host, contextlib.closing(http.client.HTTPConnection("127.0.0.1", 9369, timeout=20)) as connection:
+            connection.request("GET", "/metrics")
+            metrics = connection.getresponse().read().decode()
+        recovered = float(re.search(r"^holdfast_strict_possible_loss_timestamp_seconds\S* (\S+)", metrics, re.M)[1])
+        assert reported_since(group, group.machines[0]) < recovered <= time.time()
+
+
+def test_with_appendfsync_always_a_power_cut_loses_nothing(space: Workspace) -> None:
+    with written_group(space, node_conf="appendfsync always\n") as (group, writer):
+        assert survive(group, writer, random.Random(1), 3, cuts_power=True)[1] == 0
+        assert reported_since(group, group.machines[0]) is None
+
+
+def test_a_majority_recovers_after_the_timeout_and_later_data_is_kept(space: Workspace) -> None:
+    with written_group(space, node_conf="appendfsync no\n") as (group, writer):
+        late = group.machine_of(group.wait_primary())
+        others = [machine for machine in group.machines if machine is not late]
+        with late.node.client() as client:
+            client.config_set("appendfsync", "everysec")  # Only this node syncs the following writes.
+        writer.wait_write(time.time() + 2)
+        group.cut_power(group.machines, random.Random(0))
+        only_there = late.node.written() - set().union(*(machine.node.written() for machine in others))
+        group.boot(others)
+        waiting = "The group recovers by itself when the other voters are back, or in "
+        status = poll(lambda: waiting in (text := group.status(others[0])) and text, 30, "the status says what will happen", 0.2)
+        assert "NOT WRITABLE" in status and "0.0.0.0" not in status and "ACCEPT-LOSS" in status
+        for machine in others:
+            assert group.sentinel_call(machine.sentinel, "SET", "g", "newest-data-timeout", 1000) == "OK"
+        writer.wait_write(time.time())
+        group.boot([late])
+        group.wait_whole()
+        assert only_there and writer.take_lost().keys() >= only_there - {max(only_there)}
+        assert any((late.node.folder / "kept-data").rglob("*")), "the writes that only this node had are kept"
+
+
+@pytest.mark.long
+def test_random_power_cuts_and_kills_need_no_operator(space: Workspace) -> None:
+    seed = random.SystemRandom().randrange(2**32)
+    rng, pauses = random.Random(seed), []
+    with written_group(space) as (group, writer):
+        for number in range(int(os.environ.get("HOLDFAST_RECOVERY_ROUNDS", "20"))):
+            count, cuts_power = rng.randint(1, 3), rng.random() < 0.6
+            time.sleep(rng.uniform(0, 1))
+            pause, lost = survive(group, writer, rng, count, cuts_power)
+            pauses.append(pause)
+            print(f"seed {seed}, round {number}: {'power cut' if cuts_power else 'kill'} of {count}; "
+                  f"writes resumed {pause:.2f} s after the load; {lost} lost", flush=True)
+    print(f"writes resumed after {sorted(pauses)[len(pauses) // 2]:.2f} s at the median, and {max(pauses):.2f} s at most")

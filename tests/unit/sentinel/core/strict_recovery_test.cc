@@ -1,0 +1,141 @@
+// A group in strict mode in which several voters have lost their votes: when it recovers, and what an operator is told.
+#include <gmock/gmock.h>
+
+#include "tests/unit/sentinel/core/strict_harness.h"
+
+namespace holdfast::sentinel::test {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::HasSubstr;
+using testing::Not;
+
+// All three nodes have lost their power.
+struct StrictRecovery : testing::Test, StrictHarness {
+  void SetUp() override {
+    begin();
+    set("newest-data-timeout", "30000");
+    kill(kReplica1);
+    kill(kReplica2);
+    kill_primary();
+    run_for(3s);
+  }
+  void set(const std::string& option, const std::string& value) {
+    const std::string words[] = {option, value};
+    auto outcome = core.set("mymaster", words, now);
+    ASSERT_TRUE(outcome.result);
+    perform(std::move(outcome.actions));
+  }
+  void come_back(const Endpoint& address, char new_id, holdfast::DataPosition position, const RunId& former) {
+    nodes[address] = {.copy = id(new_id),
+                      .state = address == kPrimary ? "starting" : "following",
+                      .promised = 4,
+                      .position = position,
+                      .identity = "strict_former_copies:" + former.str() + "\r\nstrict_complete_until:86400\r\n"};
+    server(address).run_id = id(new_id).str();
+    server(address).refuses = false;
+    tell();
+  }
+  void replicas_come_back() {
+    come_back(kReplica1, '5', {4, 900}, kVoters[1]);
+    come_back(kReplica2, '6', {4, 950}, kVoters[2]);
+  }
+  bool has_elected() const { return noticed("+promoted-slave"); }
+  std::string advice() const { return core.view("mymaster", now)->strict->missing; }
+  Result<> accept_loss(const Endpoint& target) {
+    auto outcome = core.failover("mymaster", {.target = target, .accepts_loss = true}, now);
+    perform(std::move(outcome.actions));
+    return outcome.result;
+  }
+};
+
+TEST_F(StrictRecovery, TheNewestIsPromotedAsSoonAsAllAreBack) {
+  replicas_come_back();
+  run_for(10s);
+  EXPECT_FALSE(noticed("+try-failover")) << "an election could not succeed";
+  come_back(kPrimary, '4', {4, 800}, kVoters[0]);
+  ASSERT_TRUE(run_until([&] { return has_elected(); }, 2s));
+  EXPECT_EQ(current(), kReplica2);
+  EXPECT_EQ(nodes[kReplica2].record->voters, (std::vector{id('4'), id('5'), id('6')}));
+  EXPECT_EQ(nodes[kReplica2].record->keepers, kKeepers);
+}
+
+TEST_F(StrictRecovery, AMajorityWaitsForNewestDataTimeout) {
+  replicas_come_back();
+  run_for(29s);
+  EXPECT_FALSE(has_elected());
+  EXPECT_THAT(advice(), HasSubstr("2 of the 3 voters are back"));
+  EXPECT_THAT(advice(), HasSubstr("recovers by itself when the other voters are back, or in "));
+  ASSERT_TRUE(run_until([&] { return has_elected(); }, 4s));
+  EXPECT_EQ(current(), kReplica2);
+  EXPECT_EQ(nodes[kReplica2].record->voters, (std::vector{id('1'), id('5'), id('6')}));
+}
+
+TEST_F(StrictRecovery, AMinorityWaitsForAnOperator) {
+  come_back(kReplica1, '5', {4, 900}, kVoters[1]);
+  come_back(kReplica2, '6', {0, 950}, kVoters[2]);  // Its AOF is from before a full sync.
+  run_for(60s);
+  EXPECT_FALSE(has_elected());
+  EXPECT_THAT(advice(), HasSubstr("ACCEPT-LOSS"));
+  EXPECT_TRUE(accept_loss(kReplica1));
+}
+
+TEST_F(StrictRecovery, ACopyDoesNotStandInForAVoterThatMayBeRunning) {
+  come_back(kReplica1, '5', {4, 900}, kVoters[0]);
+  come_back(kReplica2, '6', {4, 950}, kVoters[2]);
+  run_for(60s);
+  EXPECT_FALSE(has_elected());
+}
+
+TEST_F(StrictRecovery, AnOptionLeavesTheDecisionToAnOperator) {
+  set("auto-accept-loss", "no");
+  replicas_come_back();
+  come_back(kPrimary, '4', {4, 800}, kVoters[0]);
+  run_for(60s);
+  EXPECT_FALSE(has_elected());
+  EXPECT_THAT(advice(), HasSubstr("auto-accept-loss is off"));
+  set("auto-accept-loss", "yes");
+  EXPECT_TRUE(run_until([&] { return has_elected(); }, 2s));
+}
+
+TEST_F(StrictRecovery, NoCommandIsOfferedThatWouldBeRefused) {
+  EXPECT_THAT(advice(), Not(HasSubstr("ACCEPT-LOSS"))) << "no node can be reached";
+  replicas_come_back();
+  run_for(3s);
+  EXPECT_THAT(advice(), HasSubstr("ACCEPT-LOSS"));
+  kill(kPeer1);
+  kill(kPeer2);
+  run_for(3s);
+  EXPECT_THAT(advice(), Not(HasSubstr("ACCEPT-LOSS")));
+  EXPECT_FALSE(accept_loss(kReplica2));
+}
+
+TEST_F(StrictRecovery, AcceptLossCancelsAnElectionThatCannotSucceed) {
+  replicas_come_back();
+  come_back(kPrimary, '4', {4, 800}, kVoters[0]);
+  server(kPrimary).strict_orders = [](const Request& request) -> std::optional<std::vector<Reply>> {
+    if (request.kind != Request::Kind::fence) return std::nullopt;
+    return {{Reply::error("TRYAGAIN")}};
+  };
+  ASSERT_TRUE(run_until([&] { return noticed("+elected-leader"); }, 2s));
+  kill(kPrimary);
+  ASSERT_TRUE(accept_loss(kReplica2));
+  EXPECT_TRUE(run_until([&] { return current() == kReplica2; }, 2s));
+}
+
+TEST_F(StrictRecovery, EachPossibleLossIsAnnouncedOnce) {
+  replicas_come_back();
+  come_back(kPrimary, '4', {4, 800}, kVoters[0]);
+  ASSERT_TRUE(run_until([&] { return has_elected(); }, 2s));
+  nodes[kReplica2].identity = fmt::format(
+      "strict_loss_epoch:{}\r\nstrict_loss_since:90000\r\nstrict_loss_time:90060\r\n", nodes[kReplica2].promised);
+  tell();
+  run_for(10s);
+  EXPECT_EQ(times_noticed("+possible-loss"), 1);
+  EXPECT_EQ(describe(core.view("mymaster", now)->strict->loss),
+            "Writes since 1970-01-02 00:00:00 UTC may have been lost in a crash of several nodes, from which the group "
+            "recovered at 1970-01-02 01:01:00 UTC");
+}
+
+}  // namespace
+}  // namespace holdfast::sentinel::test
