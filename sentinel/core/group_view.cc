@@ -129,9 +129,12 @@ GroupView view_of(const MonitoredPrimary& p, Instant now, const Timings& timings
       return node.pubsub.up() && !node.busy ? reaches(node.address, node.pubsub, window) : std::nullopt;
     };
     view.sightings.push_back({id, {}, reaches({}, peer.peer->link, rarely)});
-    view.sightings.push_back({id, p.node->address, reaches_node(*p.node, often)});
     // While the primary is down, the others are asked.
-    if (p.node->s_down && now - peer.reported_at < often) view.sightings.back().reaches = !peer.reports_down;
+    const bool has_reported = p.node->s_down && now - peer.reported_at < often;
+    if (p.has_primary()) {
+      view.sightings.push_back(
+          {id, p.node->address, has_reported ? std::optional(!peer.reports_down) : reaches_node(*p.node, often)});
+    }
     for (const auto& [address, replica] : p.replicas) {
       view.sightings.push_back({id, address, reaches_node(*replica, rarely)});
     }

@@ -93,7 +93,7 @@ def test_a_power_cut_loses_only_unsynced_writes_and_is_reported(space: Workspace
         if count < 3:
             return  # A primary that survives may continue without an election.
         for sentinel in group.sentinels:
-            sentinel.process.wait_log("+possible-loss master g ")
+            sentinel.process.wait_log(r"\+possible-loss master g ")
         with sentinel.host, contextlib.closing(http.client.HTTPConnection("127.0.0.1", 9369, timeout=20)) as connection:
             connection.request("GET", "/metrics")
             metrics = connection.getresponse().read().decode()

@@ -82,6 +82,7 @@ class PoweredGroup(FaultGroup):
         self.members = self.nodes + self.sentinels
         self.machines = [Machine(f"machine{i}", *pair) for i, pair in enumerate(zip(self.nodes, self.sentinels), 1)]
         for member in self.members:
+            ends.callback(lambda member=member: member.process and member.process.kill())  # A shutdown would wait for a handover.
             member.start(recommended(member.role, hosts) + OPEN + (node_conf if member.role == "node" else sentinel_conf), wait=True)
         poll(lambda: all(self.sentinel_call(each, "GET-MASTER-ADDR-BY-NAME", "g") for each in self.sentinels), 60, "a primary")
         self.wait_whole(saved=True)
