@@ -4,7 +4,7 @@
 x-strict: &strict
   environment:
     HOLDFAST_STRICT_MODE: "yes"
-    # All nodes share one machine. Without this, the group would wait for ACCEPT-LOSS after that machine has crashed.
+    # All nodes share one machine. Without this, the group could lose its last second of writes if that machine crashes.
     HOLDFAST_APPENDFSYNC: always
 
 services:

@@ -222,6 +222,13 @@ groups:
           summary: "Strict mode on {{ $labels.instance }} is in the state {{ $labels.state }}"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfaststrictmodedegraded"
 
+      - alert: HoldfastWritesPossiblyLost
+        expr: max by (master_name) (holdfast_strict_possible_loss_timestamp_seconds > 0) > time() - 3600
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.master_name }} has recovered from a crash of several nodes, and may have lost its last writes"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastwritespossiblylost"
+
       # A node that evicts keys is expected to be full.
       - alert: HoldfastMemoryNearlyFull
         expr: >

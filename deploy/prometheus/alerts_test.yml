@@ -19,6 +19,10 @@ tests:
         values: "0 1 1 0x28"
       - series: 'holdfast_strict_state{instance="n2", state="on"}'
         values: "1 0 0 1x28"
+      - series: 'holdfast_strict_possible_loss_timestamp_seconds{instance="s1", master_name="m"}'
+        values: "0 0 10x740"
+      - series: 'holdfast_strict_possible_loss_timestamp_seconds{instance="s1", master_name="n"}'
+        values: "0x740"
       - series: 'redis_cluster_state{instance="c1"}'
         values: "1 0x30"
       - series: 'redis_cluster_state{instance="c2"}'
@@ -91,6 +95,16 @@ tests:
             exp_annotations:
               summary: "m has no primary: the failover is waiting for an unreachable node with newer data"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastdatawait"
+      - eval_time: 30s
+        alertname: HoldfastWritesPossiblyLost
+        exp_alerts:
+          - exp_labels: {severity: critical, master_name: m}
+            exp_annotations:
+              summary: "m has recovered from a crash of several nodes, and may have lost its last writes"
+              runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastwritespossiblylost"
+      - eval_time: 61m
+        alertname: HoldfastWritesPossiblyLost
+        exp_alerts: []
       - eval_time: 90s
         alertname: HoldfastStrictModeDegraded
         exp_alerts:

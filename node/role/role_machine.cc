@@ -332,6 +332,7 @@ Result<std::string> RoleMachine::obey(const FenceOrder& order) {
   if (auto done = order.drain ? strict_.drain(order.epoch) : transition(change); !done) {
     return std::unexpected(done.error());
   }
+  if (order.recovery) site_.recovers(order.epoch);
   const std::string position = text_of(strict_.position());
   return order.drain ? "DRAINING " + position : fmt::format("FENCED {} {}", strict_.copy().view(), position);
 }

@@ -58,9 +58,9 @@ void SiteRole::note_committed(const RunId& id) {
 }
 
 // ACCEPT-LOSS begins a generation, and an ordinary election may finish it. Committed writes are therefore certain to
-// have survived only from the epochs of the record's own generation.
+// have survived only from the epochs of the record's own generation, and not from before a recovery.
 bool SiteRole::elected(const PromoteOrder& order) {
-  const uint64_t first_epoch = std::max<uint64_t>(order.record.generation, 1);
+  const uint64_t first_epoch = std::max<uint64_t>({order.record.generation, recovered_in_, 1});
   whole_branches_.clear();
   for (const StrictBranch& branch : strict_branches_) {
     if (branch.voter == strict_.copy() && branch.epoch >= first_epoch) whole_branches_.push_back(branch.id);

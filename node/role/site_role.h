@@ -36,6 +36,7 @@ class SiteRole {
   // Call this before a promotion or demotion. `whole`: the node has all that was written under its replication ID.
   void end_branch(bool whole);
   void fenced() { note_committed(env_.stream.id()); }
+  void recovers(uint64_t epoch) { recovered_in_ = epoch; }  // The writes of earlier epochs may be lost.
   // Returns whether this election guarantees that the node has every committed write.
   bool elected(const PromoteOrder& order);
 
@@ -52,6 +53,7 @@ class SiteRole {
   const Membership& membership_;
   const StrictMachine& strict_;
   bool leads_ = false;
+  uint64_t recovered_in_ = 0;
   std::vector<RunId> whole_branches_;
   std::vector<StrictBranch> strict_branches_;  // the oldest first
 };

@@ -14,8 +14,9 @@ std::optional<SentinelOrder> parse_fence(const Words& words) {
   const auto epoch = parse_uint64(words[2]);
   const auto leader = RunId::parse(words[3]);
   const bool drain = words.size() == 5 && iequals(words[4], "drain");
-  if (!epoch || !leader || (words.size() > 4 && !drain)) return std::nullopt;
-  return FenceOrder{*epoch, *leader, drain};
+  const bool recovery = words.size() == 5 && iequals(words[4], "recovery");
+  if (!epoch || !leader || (words.size() > 4 && !drain && !recovery)) return std::nullopt;
+  return FenceOrder{*epoch, *leader, drain, recovery};
 }
 
 std::optional<SentinelOrder> parse_promote(const Words& words) {

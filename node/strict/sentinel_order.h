@@ -22,12 +22,13 @@ struct OrderScope {
   uint64_t generation = 0;
 };
 
-// FENCE <epoch> <leader> [DRAIN]: obey no lower epoch, stay where you are and say where that is. `drain`: only hold new
-// writes back for a while, and go on committing those that are executed.
+// FENCE <epoch> <leader> [DRAIN | RECOVERY]: obey no lower epoch, stay where you are and say where that is. `drain`: only hold new
+// writes back for a while, and go on committing those that are executed. `recovery`: this epoch may lose committed writes.
 struct FenceOrder {
   uint64_t epoch = 0;
   RunId leader;
   bool drain = false;
+  bool recovery = false;
   OrderScope scope{};
 };
 // NO ONE <epoch> <leader> <position> <record>: be the primary of this epoch, from this position on.

@@ -168,10 +168,8 @@ std::string VoterTraces::info() const {
     text = fmt::format("strict_former_copies:{}\r\nstrict_complete_until:{}\r\n", joined_ids(former_ids_),
                        complete_until_);
   }
-  if (loss_) {
-    text += fmt::format("strict_loss_epoch:{}\r\nstrict_loss_since:{}\r\nstrict_loss_time:{}\r\n", loss_->epoch,
-                        loss_->since, loss_->time);
-  }
+  text += fmt::format("strict_loss_epoch:{}\r\n", loss_ ? loss_->epoch : 0);
+  if (loss_) text += fmt::format("strict_loss_since:{}\r\nstrict_loss_time:{}\r\n", loss_->since, loss_->time);
   return text;
 }
 

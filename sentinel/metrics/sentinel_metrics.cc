@@ -131,7 +131,7 @@ void add_strict(metrics::MetricSet& set, const MonitoredPrimaryFacts& primary, c
             "When the group last recovered from nodes that may have lost unsynced writes, or 0.",
             static_cast<double>(primary.strict->loss.time), name);
   set.gauge("holdfast_strict_possible_loss_since_timestamp_seconds",
-            "The time since which writes may have been lost in that recovery, or 0.",
+            "The time since which writes may have been lost in the last recovery, or 0.",
             static_cast<double>(primary.strict->loss.since), name);
 }
 

@@ -67,6 +67,7 @@ Words fence_command(const Request& request) {
   const StrictTerms& terms = *request.strict;
   Words words{renamed(request, "SLAVEOF"), "FENCE", text_of(terms.epoch), terms.sentinel.str()};
   if (request.kind == Request::Kind::drain) words.emplace_back("DRAIN");
+  if (terms.recovery) words.emplace_back("RECOVERY");
   return with_scope(std::move(words), terms);
 }
 

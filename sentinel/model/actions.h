@@ -85,6 +85,7 @@ struct StrictTerms {
   uint64_t version = 0;              // report_record
   std::optional<Epoch> promised{};   // report_record: this forbids to save it
   std::optional<RunId> forgotten{};  // report_record: this keeper is gone
+  bool recovery = false;             // fence: this epoch may lose committed writes
   std::optional<StrictScope> scope{};
 };
 

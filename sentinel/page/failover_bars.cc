@@ -60,11 +60,11 @@ Html bar_of(const std::vector<Stretch>& stretches, Nanos longest) {
 
 Html headline_of(const FailoverRecord& record) {
   Html line = page::moment(record.started_unix_ms);
+  const std::string from = record.from.port == 0 ? "no primary" : page::address_text(record.from);
   if (record.to) {
-    line.add(" <b>{} → {}</b>", page::address_text(record.from), page::address_text(*record.to));
+    line.add(" <b>{} → {}</b>", from, page::address_text(*record.to));
   } else {
-    line.add(" <b>{} {}</b>", page::address_text(record.from),
-             record.result.empty() ? "is being replaced" : "was not replaced");
+    line.add(" <b>{} {}</b>", from, record.result.empty() ? "is being replaced" : "was not replaced");
   }
   if (record.unavailable) line.add(" <span>no writes for <b>{}</b></span>", page::span_words(*record.unavailable));
   const std::string_view result = record.result.empty() ? "under way" : result_phrase(record.result);

@@ -20,6 +20,7 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 STRICT_MACHINE = "node/strict/strict_machine.cc"
+RECOVERY = "sentinel/core/failover/recovery.cc"
 ROLE_MACHINE = "node/role/role_machine.cc"
 ROLE_STARTUP = "node/role/role_startup.cc"
 MEMBERSHIP = "node/role/membership.cc"
@@ -100,6 +101,11 @@ MUTATIONS = [
     Mutation("state-file-is-never-removed", STRICT, STRICT_MACHINE,
              "if (!wanted && !stays && now >= forget_again_ && !state_file_.forget()) forget_again_ = now + Seconds(1);",
              "if (!wanted && !stays) synced_from_.reset();\n  if (!wanted && !stays && !list_) return;"),
+    Mutation("short-aof-keeps-its-vote", STRICT, "node/strict/voter_traces.cc", " && offset >= record->number", ""),
+    Mutation("recovery-fences-only-a-majority", STRICT, "sentinel/core/failover/founding.cc",
+             "if (is_back && !is_fenced_and_informed(p, node)) record.reset();", "(void)is_back;"),
+    Mutation("majority-does-not-wait", STRICT, RECOVERY, " + p.settings.waits_for_data();", ";"),
+    Mutation("loss-is-not-reported", STRICT, STRICT_MACHINE, "traces_.fenced(epoch);", ""),
     Mutation("promotion-is-repeated-to-a-stranger", Simulator(STRICT.target, "*.APromotionIsNotRepeated*"),
              "sentinel/core/failover/fencing.cc",
              "node.affiliation.is_stranger() || step.due(failover.order_at", "step.due(failover.order_at"),

@@ -260,9 +260,11 @@ void Fencing::drive(Step& step, MonitoredPrimary& p) {
 }
 
 void Fencing::send(Step& step, MonitoredPrimary& p, Node& node, Request::Kind kind) {
-  const StrictTerms terms{.epoch = p.failover->epoch,
-                          .sentinel = step.setup.run_id,
-                          .scope = scope_for(p, node, p.failover->succession->generation)};
+  const StrictTerms terms{
+      .epoch = p.failover->epoch,
+      .sentinel = step.setup.run_id,
+      .recovery = p.failover->succession->former && node.info.strict && node.info.strict->knows_recovery,
+      .scope = scope_for(p, node, p.failover->succession->generation)};
   connections_.send(step, node.command,
                     Request{.kind = kind,
                             .epoch = p.failover->epoch,

@@ -8,6 +8,7 @@
 #include "sentinel/core/failover/failovers.h"
 #include "sentinel/core/failover/founding.h"
 #include "sentinel/core/failover/recovery.h"
+#include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/monitored/strict_copies.h"
 
 namespace holdfast::sentinel {
@@ -81,6 +82,10 @@ std::string outlook_of(const MonitoredPrimary& p, Instant now) {
   const bool has_all_nodes = replying >= (p.joined ? p.joined->size : 1 + p.replicas.size());
   if (recovery && !recovery->time && has_all_nodes) {
     return "The group does not recover by itself, because too few of its nodes have the data files of a voter";
+  }
+  if (has_all_nodes && p.usable_sentinels() == p.voters() && !missing_to_rebuild(p).empty() &&
+      (record == nullptr || !Roster(p).may_save(*record))) {
+    return "The group does not recover by itself, because most of its sentinels have lost their files";
   }
   return "The group recovers by itself when the missing nodes and sentinels are back with their files";
 }

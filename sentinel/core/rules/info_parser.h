@@ -38,7 +38,8 @@ struct StrictInfo {
   // The node has the data files of these voters, without what they had not synced at `complete_until` (Unix seconds).
   std::vector<RunId> former_copies;
   int64_t complete_until = 0;
-  PossibleLoss loss;  // of the last recovery in which it stood in for them
+  bool knows_recovery = false;  // An older version rejects FENCE with RECOVERY.
+  PossibleLoss loss;            // of the last recovery in which it stood in for them
 
   // Returns whether it is the primary of its record's epoch.
   bool serves() const {

@@ -72,7 +72,8 @@ void GroupWorld::cut_power() {
   for (const size_t host : all_hosts()) stop_host(host, Crash::power);
   terms_.clients_idle = chance(0.6);
   if (shape_.strict && shape_.persistence == Persistence::aof) {
-    // The group recovers by itself, from the newest disk.
+    // The group recovers by itself from the newest disk, unless the sentinels have lost their files as well.
+    terms_.may_need_accept_loss = !shape_.keeps_configs;
     const auto writes = [this](size_t host) { return writes_at(host).size(); };
     const Writes newest = writes_at(std::ranges::max(main_.nodes, {}, writes));
     std::erase_if(main_.promised, [&](uint64_t write) { return !newest.contains(write); });

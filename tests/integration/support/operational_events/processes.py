@@ -82,13 +82,13 @@ def save_everywhere(deployment):
 @event(persistent)
 def kill_every_node(deployment, ledger, rng):
     primary = deployment.wait_primary()
-    ledger.at_risk(even_if_strict=not deployment.synced)
+    ledger.at_risk(even_if_strict=not deployment.logged)
     save_everywhere(deployment)
     members = rng.choice([deployment.nodes, deployment.members])
     for member in shuffled(rng, members):
         member.kill()
     start_in_any_order(rng, members)
-    if not deployment.synced:
+    if not deployment.logged:
         accept_loss_if_needed(deployment, ledger, primary)
 
 

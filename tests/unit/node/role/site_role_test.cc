@@ -114,6 +114,16 @@ TEST_F(SiteRoleTest, NoLaterElectionCoversAnAcceptedLoss) {
   EXPECT_FALSE(role_.has_sent_writes_of(kSavedId));
 }
 
+TEST_F(SiteRoleTest, NoLaterElectionCoversARecovery) {
+  start_as_voter();
+  stream_.forward("PING\r\n");
+  order(fmt::format("FENCE 3 {} RECOVERY", kLeadingSentinel.view()));
+  elect(3);
+  elect(4);
+  EXPECT_EQ(events(), "incomplete stop complete ");
+  EXPECT_FALSE(role_.has_sent_writes_of(kSavedId));
+}
+
 TEST_F(SiteRoleTest, TheEndOfStrictModeReleasesAFencedSite) {
   config_.strict = true;
   start_as_primary();

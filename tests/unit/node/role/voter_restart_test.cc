@@ -159,7 +159,7 @@ TEST_F(VoterRestart, AVoterThatSyncsEachWriteHasNoStandIn) {
 TEST_F(VoterRestart, AFencedStandInReportsAPossibleLossAlsoAfterARestart) {
   env_.synced_at = from_unix_ms(1'700'000'000'000);
   reboot(80);
-  EXPECT_THAT(strict().info(), Not(HasSubstr("strict_loss")));
+  EXPECT_THAT(strict().info(), HasSubstr("strict_loss_epoch:0\r\n"));
   ASSERT_TRUE(strict().fence(4, 0, kLeadingSentinel));
   reboot(80);
   EXPECT_THAT(strict().info(), HasSubstr("strict_loss_epoch:4\r\nstrict_loss_since:1700000000\r\n"));
@@ -169,7 +169,7 @@ TEST_F(VoterRestart, AStandInThatHasBecomeAVoterReportsNoLoss) {
   reboot(80);
   strict().getack_received("record:" + text_of(GroupRecord{3, 2, {strict().copy()}, {kLeadingSentinel}}));
   ASSERT_TRUE(strict().fence(4, 0, kLeadingSentinel));
-  EXPECT_THAT(strict().info(), Not(HasSubstr("strict_loss")));
+  EXPECT_THAT(strict().info(), HasSubstr("strict_loss_epoch:0\r\n"));
   EXPECT_THAT(strict().info(), Not(HasSubstr("former")));
 }
 

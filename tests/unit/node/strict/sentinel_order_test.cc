@@ -22,6 +22,7 @@ TEST(SentinelOrder, ReadsEachForm) {
   EXPECT_EQ(fence.leader, id('a'));
   EXPECT_FALSE(fence.drain);
   EXPECT_TRUE(std::get<FenceOrder>(*parse("slaveof fence 7 " + kSentinel + " drain")).drain);
+  EXPECT_TRUE(std::get<FenceOrder>(*parse("SLAVEOF FENCE 7 " + kSentinel + " RECOVERY")).recovery);
 
   const auto promote = std::get<PromoteOrder>(*parse("SLAVEOF NO ONE 7 " + kSentinel + " 6:100 " + kFirstRecord));
   EXPECT_EQ(promote.at, (DataPosition{6, 100}));
