@@ -209,6 +209,7 @@ void SentinelServer::check_invariants() {
 }
 
 Result<> SentinelServer::save(const PersistentState& state) {
+  const Instant began = clock_.now();
   auto saved = store_.save(state);
   if (!saved) {
     count_failed_save(saved.error());
@@ -218,7 +219,9 @@ Result<> SentinelServer::save(const PersistentState& state) {
     log::notice("Sentinel new configuration saved on disk");
     tell_of_place();
   }
-  if (!store_.settled()) settle_later(store_.behind() ? kSettleRetry : kSettle);
+  // The rewrite blocks this sentinel, so on a slow disk it leaves time for the remaining saves of a failover.
+  const Nanos rest_of_failover = std::min<Nanos>(8 * (clock_.now() - began), Seconds(5));
+  if (!store_.settled()) settle_later(store_.behind() ? kSettleRetry : kSettle + rest_of_failover);
   return saved;
 }
 

@@ -97,6 +97,7 @@ Result<> ConfigDriver::check_disk(config::RewriteScope scope) {
   if (options_.replication.strict && !waits.disk_stalls) state_writer_->wait_for_progress(kPatience);
   if (!waits.disk_stalls && !state_writer_->overdue()) return {};
   postponed_ = scope;
+  postponed_at_ = node_->server().now();
   return fail("ERR The disk is not responding, so the rewrite is postponed until it does");
 }
 
@@ -113,6 +114,14 @@ Result<> ConfigDriver::rewrite(config::RewriteScope scope) {
 
 void ConfigDriver::finish_postponed_rewrite() {
   if (postponed_) (void)write_files(*postponed_);  // logs its outcome
+}
+
+// On a slow disk, the rewrite blocks the executor for longer than a new primary waits for its voters to follow it. Nothing
+// in strict mode depends on the saved role, so it can wait until they have.
+void ConfigDriver::retry_postponed_rewrite() {
+  constexpr Seconds kFailoverEnds{5};
+  if (!options_.replication.strict || node_->server().now() - postponed_at_ >= kFailoverEnds)
+    finish_postponed_rewrite();
 }
 
 Result<> ConfigDriver::write_files(config::RewriteScope scope) {

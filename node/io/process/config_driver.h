@@ -33,6 +33,7 @@ class ConfigDriver final : public ConfigControl {
   void recall_role();
   void primary_changed(const std::optional<Endpoint>& primary);  // none: the node is a primary
   void finish_postponed_rewrite();  // a sentinel's CONFIG REWRITE that arrived while the disk stalled
+  void retry_postponed_rewrite();   // Call this periodically while the disk responds.
 
   std::vector<std::pair<std::string, std::string>> get(std::span<const std::string_view> globs) const override;
   Result<> set(std::span<const std::string_view> pairs, bool local_client) override;
@@ -54,6 +55,7 @@ class ConfigDriver final : public ConfigControl {
   std::optional<config::EditTracker> edits_;     // empty if the config file is never rewritten
   std::map<std::string, std::string> at_start_;  // the first values of the options that CONFIG SET has named
   std::optional<config::RewriteScope> postponed_;
+  Instant postponed_at_{};
   Node* node_ = nullptr;
   StateWriter* state_writer_ = nullptr;
 };

@@ -69,7 +69,7 @@ void WaitDriver::apply() {
       {.handshake = strict.promises_must_wait(),
        .full_sync = waits.disk_stalls,
        .stream = waits.disk_hangs && parts_.persistence.aof().file().pending_writes().size() > AofWriter::kMaxKept});
-  if (!waits.disk_stalls && !parts_.replication.state_writer().overdue()) parts_.config.finish_postponed_rewrite();
+  if (!waits.disk_stalls && !parts_.replication.state_writer().overdue()) parts_.config.retry_postponed_rewrite();
   if (!node.is_replica() && meter_.take_prompt(node.clock().now()))
     parts_.host.tell_sentinels(std::string(kSlowNotice));
 }
