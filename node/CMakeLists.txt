@@ -136,7 +136,8 @@ holdfast_library(node/io/cluster ASIO DEPENDS common/base common/time common/fs 
 holdfast_library(node/io ASIO DEPENDS common/base common/time common/fs common/log common/process common/config
                  common/net common/tls common/http common/server common/handlers node/tracking node/background
                  node/options node/engine node/proxy node/links node/commands node/io/background node/io/persistence
-                 node/io/replication node/io/role node/io/sites node/io/process node/io/cluster common/memory)
+                 node/io/replication node/io/role node/io/sites node/io/process node/io/cluster common/memory
+                 common/hello)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-node main.cc)

@@ -5,13 +5,13 @@ holdfast_library(sentinel/model DEPENDS common/base common/time common/quorum co
 holdfast_library(sentinel/core/rules DEPENDS common/base common/time common/quorum common/hello sentinel/model)
 holdfast_library(sentinel/core/monitored DEPENDS common/base common/time common/quorum sentinel/model sentinel/core/rules)
 holdfast_library(sentinel/core/links DEPENDS sentinel/core/rules sentinel/core/monitored)
-holdfast_library(sentinel/core/observation DEPENDS sentinel/model common/hello common/quorum sentinel/core/rules sentinel/core/monitored
+holdfast_library(sentinel/core/observation DEPENDS sentinel/model common/base common/hello sentinel/core/rules sentinel/core/monitored
                  sentinel/core/links)
 holdfast_library(sentinel/core/peers DEPENDS common/base common/hello sentinel/core/rules sentinel/core/monitored
                  sentinel/core/links)
 holdfast_library(sentinel/core/detection DEPENDS sentinel/core/rules sentinel/core/monitored sentinel/core/observation
                  sentinel/core/peers)
-holdfast_library(sentinel/core/failover DEPENDS common/base common/quorum sentinel/model sentinel/core/rules sentinel/core/monitored
+holdfast_library(sentinel/core/failover DEPENDS common/base sentinel/model sentinel/core/rules sentinel/core/monitored
                  sentinel/core/links sentinel/core/observation sentinel/core/peers)
 holdfast_library(sentinel/core/joining DEPENDS common/base common/quorum sentinel/model sentinel/core/rules
                  sentinel/core/monitored sentinel/core/links sentinel/core/observation sentinel/core/peers

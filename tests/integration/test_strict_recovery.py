@@ -129,6 +129,20 @@ def test_a_majority_recovers_after_the_timeout_and_later_data_is_kept(space: Wor
         assert any((late.node.folder / "kept-data").rglob("*")), "the writes that only this node had are kept"
 
 
+def test_restarted_sentinels_promote_the_last_voter_although_most_nodes_are_down(space: Workspace) -> None:
+    with written_group(space) as (group, writer):
+        primary = group.machine_of(group.wait_primary())
+        lost, survivor = (machine for machine in group.machines if machine is not primary)
+        group.cut_power([lost], random.Random(0))
+        poll(lambda: primary.node.info()["strict_voters"] == 2, 30, "the lost replica is no voter")
+        for member in (primary.sentinel, survivor.sentinel, primary.node):
+            member.kill()
+        for machine in (primary, survivor):
+            machine.sentinel.start()
+        writer.wait_write(time.time())
+        assert not writer.take_lost()
+
+
 @pytest.mark.long
 def test_random_power_cuts_and_kills_need_no_operator(space: Workspace) -> None:
     seed = random.SystemRandom().randrange(2**32)

@@ -16,7 +16,7 @@
 #include "node/io/persistence/persistence_driver.h"
 #include "node/io/persistence/snapshot_runner.h"
 #include "node/io/replication/primary_session.h"
-#include "node/io/role/shared_page.h"
+#include "node/io/replication/shared_page.h"
 #include "node/replication/host.h"
 
 namespace holdfast::node {

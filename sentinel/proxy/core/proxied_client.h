@@ -46,6 +46,11 @@ class ProxiedClient {
 
   State state() const { return state_; }
   bool has_been_linked() const { return claim_.has_value(); }
+  // Returns whether the node has ended this link, judging by one that was just made. A node closes all links before its
+  // replication ID changes, but a host that has lost its power tells nobody.
+  bool is_outdated_by(const ProxiedClient& newest) const {
+    return state_ == State::linked && newest.state_ == State::linked && claim_->history != newest.claim_->history;
+  }
   bool is_subscriber() const;
   bool waits_for_reply() const { return answered_ < received_; }
   // Returns when the last pause began: with the oldest unanswered request, or otherwise with the loss of the link.

@@ -178,6 +178,7 @@ void ProxyServer::note_arrival(Client& client) {
   client.core.set_busy_patience(sentinels_.busy_patience());
   client.core.enforce(quarantine_, now_);
   if (client.core.state() == State::linked) net::make_disposable(client.node_descriptor());
+  if (client.id == watcher_) replace_outdated_links(client);
   if (client.core.state() == State::relayed && !std::exchange(told_of_relay_, true)) {
     log::notice(
         "The primary does not support proxy links. The proxy relays its clients, and a failover disconnects them.");
@@ -305,6 +306,17 @@ void ProxyServer::replace_silent_links() {
     if (client->attempting) route_of(*client).attempt_failed(*client, "its host does not respond");
     if (client->known_state == State::greeting) client->known_state = State::held;
     client->core.link_lost(false, now_);
+    follow_state(*client);
+    serve_soon(*client);
+  }
+}
+
+// After a reboot of the primary's host, these clients would otherwise wait for TCP's next retransmission or keepalive.
+void ProxyServer::replace_outdated_links(const Client& watcher) {
+  for (const auto& [id, client] : clients_) {
+    ProxiedClient& core = client->core;
+    if (core.read_only() || !core.is_outdated_by(watcher.core) || !core.survives_link_loss()) continue;
+    core.link_lost(false, now_);
     follow_state(*client);
     serve_soon(*client);
   }

@@ -75,6 +75,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   void connect_ended(Client& client) override;
   void primary_changed();
   void replace_silent_links();
+  void replace_outdated_links(const Client& watcher);
   void take_notice(const link::RunningNotice& notice) override;
   void name_request(const link::RunningNotice& notice);
   void notices_lost(Loss loss) override;

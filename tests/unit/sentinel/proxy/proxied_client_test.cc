@@ -67,6 +67,17 @@ TEST_F(Proxied, AFullPrimaryRefusesANewClientButALinkedOneKeepsTrying) {
   EXPECT_TRUE(client.to_client().empty());
 }
 
+TEST_F(Proxied, ANewLinkWithAnotherReplicationIdShowsThatOlderOnesHaveEnded) {
+  link(false, '1');
+  const ProxiedClient older = std::exchange(client, ProxiedClient(now));
+  EXPECT_FALSE(older.is_outdated_by(client));
+  link(false, '1');
+  EXPECT_FALSE(older.is_outdated_by(client));
+  client = ProxiedClient(now);
+  link(false, '2');
+  EXPECT_TRUE(older.is_outdated_by(client));
+}
+
 TEST_F(Proxied, ALinkedClientIsNotRelayed) {
   link(false);
   client.link_lost(true, now);

@@ -1,4 +1,4 @@
-#include "node/io/role/shared_page.h"
+#include "node/io/replication/shared_page.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
