@@ -156,7 +156,11 @@ void VoterTraces::read_loss() {
 
 void VoterTraces::fenced(uint64_t epoch) {
   if (!stands_in() || (loss_ && loss_->epoch == epoch)) return;
-  loss_ = Loss{epoch, complete_until_, to_unix_ms(env_.clock.wall_now()) / 1000};
+  // The sentinels show a loss for a day, and a second power failure must not hide the first.
+  constexpr int64_t kDay = int64_t{24} * 3600;
+  const int64_t now = to_unix_ms(env_.clock.wall_now()) / 1000;
+  const bool has_recent_loss = loss_ && loss_->time > now - kDay;
+  loss_ = Loss{epoch, has_recent_loss ? std::min(loss_->since, complete_until_) : complete_until_, now};
   env_.member_file.put_section(kLossSection, fmt::format("{} {} {}\n", epoch, loss_->since, loss_->time));
   env_.warning(
       "The group is recovering from this node's data files, which may be missing the last writes before its crash.");

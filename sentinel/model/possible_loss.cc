@@ -21,6 +21,15 @@ std::string utc_text_of(int64_t unix_seconds) {
 
 }  // namespace
 
+PossibleLoss combined(const PossibleLoss& one, const PossibleLoss& other) {
+  const PossibleLoss& earlier = other.epoch > one.epoch ? one : other;
+  PossibleLoss later = other.epoch > one.epoch ? other : one;
+  const bool is_recent =
+      later.time < PossibleLoss::kShownSeconds || later.time - PossibleLoss::kShownSeconds < earlier.time;
+  if (earlier.epoch > 0 && is_recent) later.since = std::min(later.since, earlier.since);
+  return later;
+}
+
 std::string describe(const PossibleLoss& loss) {
   return fmt::format(
       "Writes since {} may have been lost in a crash of several nodes, from which the group recovered at {}",

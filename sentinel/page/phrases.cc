@@ -181,8 +181,7 @@ std::string strict_phrase(const StrictView& strict, int64_t now_unix_ms) {
     text = "No node accepts writes at the moment.";
   }
   if (!strict.missing.empty()) text += fmt::format(" Missing: {}.", strict.missing);
-  constexpr int64_t kLossIsShownSeconds = int64_t{24} * 3600;
-  if (strict.loss.epoch > 0 && strict.loss.time > now_unix_ms / 1000 - kLossIsShownSeconds)
+  if (strict.loss.epoch > 0 && strict.loss.time > now_unix_ms / 1000 - PossibleLoss::kShownSeconds)
     text += fmt::format(" {}.", describe(strict.loss));
   return text;
 }

@@ -10,7 +10,7 @@ import redis
 
 from certificates import Certificates
 from faulty_disk import Disk
-from harness import ROOT, Group, Workspace, free_port, poll
+from harness import ROOT, Group, Workspace, erase_boot_memory, free_port, poll
 from prometheus_server import RULES, Prometheus, rules_in_a_hurry
 from proxies import PlainClient, start_proxy
 from sites import Sites
@@ -256,6 +256,24 @@ def test_strict_mode_that_no_sentinel_confirms(watched):
         node.cli("CONFIG", "SET", "strict-mode", "no")
         poll(lambda: not prometheus.firing(), 40, "no alert is left", 0.2)
     watched.seen.add("HoldfastStrictModeDegraded")
+
+
+def test_a_strict_group_that_has_recovered_from_a_power_failure(watched: Watched) -> None:
+    with Workspace() as space:
+        group = Group(space, http=True, strict=True, node_conf="appendonly yes\nrepl-diskless-sync-delay 0\n")
+        for node in group.nodes:
+            poll(lambda node=node: re.search(r"(?m)^strict-unsynced: .* [1-9]\d*:\d+", (node.folder / f"node-{node.port}.state").read_text()),
+                 60, "the node has saved its position")
+        prometheus = Prometheus(space, [watched.target(group.sentinels[0])], rules_in_a_hurry())
+        for node in group.nodes:
+            node.pause()
+        for node in group.nodes:
+            node.kill()
+            erase_boot_memory(node.folder)
+        for node in group.nodes:
+            space.node(node.name, "", port=node.port)
+        poll(lambda: "HoldfastWritesPossiblyLost" in prometheus.firing(), 60, "the possible loss is reported", 0.2)
+    watched.seen.add("HoldfastWritesPossiblyLost")
 
 
 def test_a_node_that_is_kept_busy(watched):

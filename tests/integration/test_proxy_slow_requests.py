@@ -151,20 +151,18 @@ def test_a_request_that_crashes_the_primary_is_not_sent_again(site: Site) -> Non
     assert REPLACED in client.read() and client("GET half") is None
 
 
-@pytest.mark.parametrize("script, quarantined", [(KILLABLE, False), (GREEDY, True)], ids=["running", "growing"])
-def test_a_request_that_was_running_when_the_primary_was_killed_is_not_sent_again(site: Site, script: list, quarantined: bool) -> None:
+@pytest.mark.parametrize("script, notice", [(KILLABLE, b"running"), (GREEDY, b"grew")], ids=["running", "growing"])
+def test_a_request_that_was_running_when_the_primary_was_killed_is_not_sent_again(site: Site, script: list, notice: bytes) -> None:
     guilty, bystander = site.client(), site.client()
     site.wait_replicated()
     with watch(site.primary) as notices:
         guilty.send(script, "INCR n")
-        wait_notice(notices, b"grew" if quarantined else b"running")
+        wait_notice(notices, notice)
         bystander.send(["EVAL", "return 7", 0])
         site.primary.kill()
     site.proxy.wait_log(f"The primary was lost while executing a request|{NAMED}")
     site.fail_over()
     assert REPLACED in guilty.read() and [guilty.read(), bystander.read()] == [1, 7]
-    if quarantined:
-        assert QUARANTINED in site.client()(*script)
 
 
 def test_a_request_that_two_primaries_die_of_without_a_notice_is_not_sent_to_a_third(space: Workspace, request: pytest.FixtureRequest) -> None:

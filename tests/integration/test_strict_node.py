@@ -6,7 +6,7 @@ import time
 
 import pytest
 import redis
-from harness import Workspace, free_port, poll, rewrites_done, time_limit
+from harness import Workspace, erase_boot_memory, free_port, poll, rewrites_done, time_limit
 from strict_orders import KEEPERS, LEADER, ask, fence, order, record
 
 CONF = 'strict-mode yes\nsave ""\nrepl-diskless-sync-delay 0\nshutdown-timeout 0\n'
@@ -306,10 +306,11 @@ def test_a_copy_that_syncs_each_write_survives_its_process(space):
     assert int(after["position"].split(":")[0]) == 1
     with pytest.raises(redis.exceptions.ResponseError, match="STALEEPOCH 1"):
         order(again, "127.0.0.1", primary.port, 0)
-    # Without the syncs it is a new copy after a crash.
+    # Without the syncs it is a new copy after a crash of its host.
     ask(again, "CONFIG", "SET", "appendfsync", "everysec")
     poll(lambda: "\nstrict: " not in state.read_text(), 20, "the voter state is gone")
     again.kill()
+    erase_boot_memory(replica.folder)
     assert strict(space.node(replica.name, "", port=replica.port))["copy"] != before["copy"]
 
 
@@ -342,7 +343,7 @@ def test_a_voter_that_is_killed_during_its_final_snapshot_keeps_its_vote(space: 
 
 
 @pytest.mark.parametrize("index", [0, 1], ids=["primary", "replica"])
-def test_a_voter_whose_shutdown_fails_loses_its_vote_in_a_later_crash(space: Workspace, index: int) -> None:
+def test_a_voter_whose_shutdown_fails_loses_its_vote_in_a_later_power_failure(space: Workspace, index: int) -> None:
     group = group_with_a_key(space)
     node = group.nodes[index]
     voter = strict(node)["copy"]
@@ -354,6 +355,7 @@ def test_a_voter_whose_shutdown_fails_loses_its_vote_in_a_later_crash(space: Wor
     assert "\nstrict: " not in (node.folder / f"node-{node.port}.state").read_text()
     assert ask(group.primary, "INCR", "key") == 2
     node.kill()
+    erase_boot_memory(node.folder)
     shutil.rmtree(snapshot)
     assert strict(space.node(node.name, "", port=node.port))["copy"] != voter
 

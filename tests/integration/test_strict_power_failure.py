@@ -1,4 +1,4 @@
-"""What an operator sees while a strict-mode group waits, because all of its nodes have crashed under `appendfsync everysec`."""
+"""What an operator sees while a strict-mode group with `auto-accept-loss no` waits, because all of its nodes have crashed."""
 
 import os
 import re
@@ -17,7 +17,8 @@ class EverysecGroup(JoinedGroup):
         super().__init__(space, strict=True, down_after_ms=5000)
 
     def conf(self, role: str) -> str:
-        return super().conf(role).replace("appendfsync always", "appendfsync everysec")
+        waits = f"sentinel auto-accept-loss {NAME} no\n" if role == "sentinel" else ""
+        return super().conf(role).replace("appendfsync always", "appendfsync everysec") + waits
 
     def cut_power(self) -> None:
         """Kills the sentinels first, so that no node becomes the only voter and keeps its vote."""

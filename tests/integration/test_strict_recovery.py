@@ -9,6 +9,7 @@ import http.client
 import os
 import random
 import re
+import shutil
 import time
 from collections.abc import Iterator
 
@@ -76,7 +77,7 @@ def survive(group: PoweredGroup, writer: NumberingWriter, rng: random.Random, co
         assert all(connection < writer.last[1] for _, connection in lost.values()), "the proxy must disconnect such a client"
         first = min(at for at, _ in lost.values())
         for machine in group.machines:
-            poll(lambda m=machine: first - 10 < (reported_since(group, m) or 0) <= first, 20, "the status reports the loss", 0.2)
+            poll(lambda m=machine: writer.began - 60 < (reported_since(group, m) or 0) <= first, 20, "the status reports the loss", 0.2)
     return pause, len(lost)
 
 
@@ -108,14 +109,18 @@ def test_with_appendfsync_always_a_power_cut_loses_nothing(space: Workspace) -> 
 
 
 def test_a_majority_recovers_after_the_timeout_and_later_data_is_kept(space: Workspace) -> None:
-    with written_group(space, node_conf="appendfsync no\n") as (group, writer):
+    with written_group(space) as (group, writer):
         late = group.machine_of(group.wait_primary())
         others = [machine for machine in group.machines if machine is not late]
-        with late.node.client() as client:
-            client.config_set("appendfsync", "everysec")  # Only this node syncs the following writes.
-        writer.wait_write(time.time() + 2)
-        group.cut_power(group.machines, random.Random(0))
+        for machine in others:  # Only the primary syncs the following writes.
+            with machine.node.client() as client:
+                client.config_set("appendfsync", "always")
+                poll(lambda m=machine: "\nstrict: " in (m.node.folder / "node-6379.state").read_text(), 30, "the AOF is synced")
+                client.config_set("appendfsync", "no")
+        writer.wait_write(time.time() + 2.5)
+        group.cut_power(group.machines)
         only_there = late.node.written() - set().union(*(machine.node.written() for machine in others))
+        acknowledged = set(writer.acknowledged)
         group.boot(others)
         waiting = "The group recovers by itself when the other voters are back, or in "
         status = poll(lambda: waiting in (text := group.status(others[0])) and text, 30, "the status says what will happen", 0.2)
@@ -125,15 +130,27 @@ def test_a_majority_recovers_after_the_timeout_and_later_data_is_kept(space: Wor
         writer.wait_write(time.time())
         group.boot([late])
         group.wait_whole()
-        assert only_there and writer.take_lost().keys() >= only_there - {max(only_there)}
+        assert only_there and writer.take_lost().keys() >= only_there & acknowledged
         assert any((late.node.folder / "kept-data").rglob("*")), "the writes that only this node had are kept"
+
+
+def test_a_node_that_returns_empty_from_a_power_cut_is_not_waited_for(space: Workspace) -> None:
+    with written_group(space) as (group, writer):
+        wiped = group.replicas()[0]
+        writer.wait_write(time.time() + 2.5)
+        group.cut_power(group.machines)
+        shutil.rmtree(wiped.folder / "appendonlydir")
+        safe = set().union(*(node.written() for node in group.nodes))
+        group.boot(group.machines)
+        writer.wait_write(time.time())
+        assert safe and not writer.take_lost().keys() & safe
 
 
 def test_restarted_sentinels_promote_the_last_voter_although_most_nodes_are_down(space: Workspace) -> None:
     with written_group(space) as (group, writer):
         primary = group.machine_of(group.wait_primary())
         lost, survivor = (machine for machine in group.machines if machine is not primary)
-        group.cut_power([lost], random.Random(0))
+        group.cut_power([lost])
         poll(lambda: primary.node.info()["strict_voters"] == 2, 30, "the lost replica is no voter")
         for member in (primary.sentinel, survivor.sentinel, primary.node):
             member.kill()

@@ -24,14 +24,21 @@ const Node* stand_in_for(const MonitoredPrimary& p, const GroupRecord& record, c
   return best;
 }
 
+// A node that is not in the record may have a voter's repaired files, or those that an older version cannot vouch for.
+bool may_find_more_data(const MonitoredPrimary& p, const GroupRecord& record) {
+  bool may_find = !has_all_nodes(p) || 1 + p.replicas.size() < record.voters.size();
+  for_each_member(p, [&](const Node& node) {
+    if (!reports_voter_id(node) || !node.affiliation.is_member() || record.has_voter(node.info.strict->copy)) return;
+    may_find |= node.info.keys > 0;
+  });
+  return may_find;
+}
+
 // The group may have lost what any of the crashed voters had not synced.
 PossibleLoss reported_loss(const MonitoredPrimary& p) {
   PossibleLoss loss = p.strict->loss;
   for_each_member(p, [&](const Node& node) {
-    if (!reports_voter_id(node) || node.info.strict->loss.epoch < loss.epoch) return;
-    const PossibleLoss& reported = node.info.strict->loss;
-    if (reported.epoch > loss.epoch) loss = reported;
-    loss.since = std::min(loss.since, reported.since);
+    if (reports_voter_id(node)) loss = combined(loss, node.info.strict->loss);
   });
   for_each_member(p, [&](const Node& node) {
     if (!reports_voter_id(node) || node.info.strict->former_copies.empty()) return;
@@ -42,6 +49,16 @@ PossibleLoss reported_loss(const MonitoredPrimary& p) {
 }
 
 }  // namespace
+
+bool has_all_nodes(const MonitoredPrimary& p) {
+  size_t loaded = 0, known = 0;
+  for_each_member(p, [&](const Node& node) {
+    if (node.address == no_primary() || node.affiliation.is_unlisted()) return;
+    ++known;
+    if (can_be_fenced(node)) ++loaded;
+  });
+  return loaded == known && (!p.joined || loaded >= p.joined->size);
+}
 
 std::optional<Recovery> recovery_of(const MonitoredPrimary& p, const GroupRecord& record) {
   const size_t needed = fences_needed(record.voters.size());
@@ -59,7 +76,7 @@ std::optional<Recovery> recovery_of(const MonitoredPrimary& p, const GroupRecord
   std::ranges::sort(recovery.record.voters);
   recovery.has_majority = comparable >= needed;
   if (!p.settings.auto_accept_loss) return recovery;
-  if (recovery.back == record.voters.size()) {
+  if (recovery.back == record.voters.size() || (recovery.has_majority && !may_find_more_data(p, recovery.record))) {
     recovery.time = kLongAgo;
   } else if (recovery.has_majority && p.strict->majority_back_since && !has_loading_member(p)) {
     recovery.time = *p.strict->majority_back_since + p.settings.waits_for_data();

@@ -2,8 +2,8 @@
 // See "Recovery" in docs/internals/strict-mode.md.
 //
 // A node that may have lost unsynced writes in a crash has a new voter ID, and stands in for its former one. A recovery is a
-// failover whose record names the stand-ins. It begins when all voters are back, in person or by a stand-in, or when
-// enough of them for a failover have been back for newest-data-timeout.
+// failover whose record names the stand-ins. It begins when all voters are back, in person or by a stand-in. If only enough
+// of them for a failover are back, it waits for newest-data-timeout, unless no other data can turn up.
 #pragma once
 
 #include <optional>
@@ -18,6 +18,9 @@ struct Recovery {
   bool has_majority = false;    // Each acknowledged write once reached one of those.
   std::optional<Instant> time;  // It is empty if the recovery needs more nodes, or an operator.
 };
+
+// Returns whether every node of the group replies and has loaded its data.
+bool has_all_nodes(const MonitoredPrimary& p);
 
 // Returns nothing if enough voters of the record can be reached for a failover without any loss.
 std::optional<Recovery> recovery_of(const MonitoredPrimary& p, const GroupRecord& record);

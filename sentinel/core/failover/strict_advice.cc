@@ -69,21 +69,22 @@ std::string outlook_of(const MonitoredPrimary& p, Instant now) {
   const GroupRecord* record = newest_known_record(p);
   const auto recovery = record != nullptr ? recovery_of(p, *record) : std::nullopt;
   if (recovery && recovery->time > now) {
+    const auto seconds = std::chrono::ceil<Seconds>(*recovery->time - now).count();
+    if (has_all_nodes(p)) {
+      return fmt::format(
+          "The group recovers by itself in {} s, without the data of a node whose files were changed or which runs an older version",
+          seconds);
+    }
     return fmt::format(
-        "The group recovers by itself when the other voters are back, or in {} s without their last writes",
-        std::chrono::ceil<Seconds>(*recovery->time - now).count());
+        "The group recovers by itself when the other voters are back, or in {} s without their last writes", seconds);
   }
   if (recovery && recovery->has_majority && !p.settings.auto_accept_loss) {
     return "The group does not recover by itself from nodes that have lost their votes, because auto-accept-loss is off";
   }
-  size_t replying = 0;
-  for_each_member(
-      p, [&](const Node& node) { replying += reports_voter_id(node) && !node.affiliation.is_unlisted() ? 1 : 0; });
-  const bool has_all_nodes = replying >= (p.joined ? p.joined->size : 1 + p.replicas.size());
-  if (recovery && !recovery->time && has_all_nodes) {
+  if (recovery && !recovery->time && has_all_nodes(p)) {
     return "The group does not recover by itself, because too few of its nodes have the data files of a voter";
   }
-  if (has_all_nodes && p.usable_sentinels() == p.voters() && !missing_to_rebuild(p).empty() &&
+  if (has_all_nodes(p) && p.usable_sentinels() == p.voters() && !missing_to_rebuild(p).empty() &&
       (record == nullptr || !Roster(p).may_save(*record))) {
     return "The group does not recover by itself, because most of its sentinels have lost their files";
   }
@@ -93,6 +94,9 @@ std::string outlook_of(const MonitoredPrimary& p, Instant now) {
 }  // namespace
 
 std::string strict_advice(const MonitoredPrimary& p, Instant now) {
+  if (begins_strict_mode(p) && p.node->info.obstructed && p.usable_sentinels() < p.voters()) {
+    return "Start the missing sentinels, or serve without strict mode by running CONFIG SET strict-mode no on the primary";
+  }
   if (!is_protected(p) || begins_strict_mode(p)) return "";
   const bool serves = is_serving_primary(*p.node);
   if (!serves && has_loading_member(p)) return "The sentinels are waiting for a node to load its data";

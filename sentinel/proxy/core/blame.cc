@@ -14,11 +14,8 @@ bool is_evidence(const link::RunningNotice& notice, Millis down_after) {
 }
 
 // A large process closes its sockets only after it has freed its memory, so the failover can come first.
-std::optional<link::RunningNotice> fatal_request(const link::RunningNotice& last, Loss loss) {
-  if (last.tag == 0 || last.ended || (loss == Loss::replaced && !last.grew)) return std::nullopt;
-  link::RunningNotice fatal = last;
-  fatal.crashed |= loss == Loss::process_ended && last.grew;
-  return fatal;
+bool may_be_fatal(const link::RunningNotice& last, Loss loss) {
+  return last.tag != 0 && !last.ended && (loss == Loss::process_ended || last.grew);
 }
 
 // The name stays after the request has ended, because the failover that it caused may already be under way.

@@ -30,9 +30,9 @@ enum class Loss : uint8_t {
   process_ended,  // the node's host has closed the connection
   replaced,       // the node may still be running, or its host may be gone
 };
-// Returns the request that may have killed the node, given the `last` notice before the loss. The result is marked as
-// `crashed` if that is so likely that the request's retries should be rejected too.
-std::optional<link::RunningNotice> fatal_request(const link::RunningNotice& last, Loss loss);
+// Returns whether the `last` notice before the loss names a request that may have killed the node. That is weak evidence,
+// so its retries are rejected only if it happens twice.
+bool may_be_fatal(const link::RunningNotice& last, Loss loss);
 
 class Blame {
  public:

@@ -81,7 +81,7 @@ class ProxiedClient {
   bool set_busy_patience(Millis patience);
   // Takes a notice that is_evidence(), about any client. Returns whether it names a request of this one.
   bool take_notice(const link::RunningNotice& notice);
-  // The same for a fatal_request(). It may be only one of many that filled the memory, so other input remains suspected.
+  // The same for a request that may_be_fatal(). It may be only one of many that filled the memory, so other input remains suspected.
   bool take_fatal_request(const link::RunningNotice& notice);
   // Adds the request to the quarantine's suspects. Requires that one of those two functions has just returned true.
   void report_suspect(const link::RunningNotice& notice, Quarantine& quarantine) const;

@@ -347,17 +347,16 @@ void ProxyServer::name_request(const link::RunningNotice& notice) {
 
 void ProxyServer::notices_lost(Loss loss) {
   const link::RunningNotice last = std::exchange(running_, {});
-  const auto fatal = fatal_request(last, loss);
-  if (!fatal) return;
+  if (!may_be_fatal(last, loss)) return;
   const bool is_named = is_evidence(last, sentinels_.down_after());  // by take_notice()
   for (const auto& [id, client] : clients_) {
-    if (is_named || client->core.read_only() || !client->core.take_fatal_request(*fatal)) continue;
-    client->core.report_suspect(*fatal, quarantine_);
+    if (is_named || client->core.read_only() || !client->core.take_fatal_request(last)) continue;
+    client->core.report_suspect(last, quarantine_);
     log::warning(
         "The primary was lost while executing a request from {}{}. Its successor will not execute that request.",
-        client->origin(), fatal->grew ? ", and its memory was growing" : "");
+        client->origin(), last.grew ? ", and its memory was growing" : "");
   }
-  quarantine_.take_notice(*fatal, sentinels_.busy_tolerance(), clock_.now());
+  quarantine_.take_notice(last, sentinels_.busy_tolerance(), clock_.now());
 }
 
 // --- Time limits and reports.

@@ -243,16 +243,16 @@ void ReadRouter::take_notice(Target& target, const link::RunningNotice& notice) 
 }
 
 void ReadRouter::notices_lost(Target& target, Loss loss) {
-  const auto fatal = fatal_request(target.notice, loss);
-  if (!fatal) return;
+  if (!may_be_fatal(target.notice, loss)) return;
+  const link::RunningNotice fatal = target.notice;
   target.notice.ended = true;
   Client* client = target.noticed_client == 0 ? nullptr : context_.owner.find(target.noticed_client);
-  if (client != nullptr && client->core.take_fatal_request(*fatal)) {
+  if (client != nullptr && client->core.take_fatal_request(fatal)) {
     log::warning("The node {}:{} was lost while executing a read from {}. No other node will execute that read.",
                  target.address.host, target.address.port, client->origin());
   }
   const Instant now = context_.clock.now();
-  slow_reads_.take_notice(*fatal, sentinels_.busy_tolerance(), now);
+  slow_reads_.take_notice(fatal, sentinels_.busy_tolerance(), now);
   update_quarantine(now);
 }
 

@@ -127,6 +127,13 @@ def free_port():
 
 
 @functools.cache
+def erase_boot_memory(folder: pathlib.Path) -> None:
+    """Removes what a reboot would remove of the killed node in this directory, so that it cannot keep its vote."""
+    facts = folder.stat()
+    for page in pathlib.Path("/dev/shm").glob(f"holdfast-*-{facts.st_dev:x}-{facts.st_ino:x}-*"):
+        page.unlink()
+
+
 def public_copy(program: str) -> str:
     """Returns a copy of a program that any user can run. The checkout may be in a private home directory."""
     directory = tempfile.mkdtemp(prefix="holdfast-programs-")

@@ -57,11 +57,13 @@ class PoweredMember(Member):
         if self.journal.exists() and power_cut.Disk.read(self.journal).differences(self.folder):
             self.journal.unlink()
 
-    def lose_power(self, rng: random.Random) -> set[int]:
-        """Discards unsynced bytes of the process, which must have been killed. Returns the writes that it had synced."""
+    def lose_power(self, rng: random.Random | None) -> set[int]:
+        """Discards some unsynced bytes of the killed process, or all without `rng`. Returns the writes that it had synced."""
         disk = power_cut.Disk.read(self.journal)
         synced = {int(n) for path, file in disk.durable.items() if file and ".aof" in path for n in KEY.findall(file.durable)}
-        power_cut.power_cut(self.journal, self.folder, rng.random())
+        durable = {path: file and bytes(file.durable) for path, file in disk.durable.items()}
+        power_cut.replace_folder(self.folder, disk.power_cut(rng)[0] if rng else durable)
+        self.journal.unlink()
         self.boot_id.write_text(str(int(self.boot_id.read_text()) + 1))
         return synced
 
@@ -111,7 +113,7 @@ class PoweredGroup(FaultGroup):
             argv = [self.space.binary("sentinel"), "--status", "127.0.0.1:26379"]
             return subprocess.run(argv, capture_output=True, text=True, timeout=patience(20), check=False).stdout
 
-    def cut_power(self, machines: list[Machine], rng: random.Random) -> set[int]:
+    def cut_power(self, machines: list[Machine], rng: random.Random | None = None) -> set[int]:
         """Stops the machines at one instant, and tells nobody. Returns the writes that their nodes had synced."""
         members = [member for machine in machines for member in machine.members]
         for member in members:
@@ -137,7 +139,7 @@ class NumberingWriter(threading.Thread):
         super().__init__(daemon=True)
         self.group = group
         self.acknowledged: dict[int, tuple[float, int]] = {}  # This has the Unix time and the connection of each write.
-        self.last = (0.0, 0)
+        self.last, self.began = (0.0, 0), time.time()
         self._done = threading.Event()
         self.start()
 

@@ -115,7 +115,7 @@ void Invariants::check_recovery(const GroupRecord& record, const GroupRecord& fo
   bool has_all = true, has_waited = false;
   for (const RunId& voter : record.voters) {
     const Copy& copy = copies_[voter];
-    has_all &= copy.fenced.contains(record.epoch);
+    has_all &= copy.fenced.contains(record.epoch) || copy.is_wiped;
     has_waited |= !former.has_voter(voter) && now - copy.started_at >= kNewestDataTimeout;
     if (copy.fenced.contains(record.epoch) && copy.fenced.at(record.epoch) > position)
       fail_(fmt::format("the recovery in epoch {} passes over newer data", record.epoch));

@@ -12,7 +12,7 @@
 //   - A rebuild fences every voter of the newest record. A voter keeps its generation and the records that it published.
 //   - The first record, and one that accepts a loss, names only voters that have the primary's data.
 //   - A committed write is lost only if a voter lost it in a crash, and only after a node has reported a possible loss.
-//   - A recovery fences every voter or its stand-in, unless a stand-in has been back for newest-data-timeout.
+//   - A recovery fences every voter that has files, or its stand-in, unless a stand-in has been back for newest-data-timeout.
 #pragma once
 
 #include <cstdint>
@@ -47,6 +47,7 @@ class Invariants {
   // The node has restarted from its own files, and had this voter ID before.
   void restarted(const HoldfastNode& node, const RunId& before);
   void reports(const HoldfastNode& node);  // Call this when it has been fenced.
+  void wiped(const RunId& copy) { copies_[copy].is_wiped = true; }
   uint64_t recoveries() const { return recoveries_; }
 
   // --- Primaries.
@@ -81,6 +82,7 @@ class Invariants {
     std::map<uint64_t, DataPosition> fenced;  // by epoch
     std::set<RunId> former_ids;               // of the same files
     Instant started_at{};
+    bool is_wiped = false;
   };
   struct Epoch {
     Dataset began_with, committed;

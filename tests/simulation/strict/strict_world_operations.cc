@@ -106,6 +106,7 @@ void StrictWorld::monitor_again(SentinelProcess& process, const HoldfastNode& pr
 
 void StrictWorld::wipe(HoldfastNode& node) {
   if (!node.is_strict_member() || !may_lose(node)) return;
+  invariants_.wiped(node.copy());
   crash(node, HoldfastNode::Crash::killed, false, between(10, 3000));
   has_lost_voter_ = true;
   last_voter_ids_.erase(node.host);

@@ -165,6 +165,21 @@ TEST_F(VoterRestart, AFencedStandInReportsAPossibleLossAlsoAfterARestart) {
   EXPECT_THAT(strict().info(), HasSubstr("strict_loss_epoch:4\r\nstrict_loss_since:1700000000\r\n"));
 }
 
+TEST_F(VoterRestart, ASecondLossIncludesTheFirstForADay) {
+  const auto recover = [&](uint64_t epoch, int64_t synced_at) {
+    env_.synced_at = from_unix_ms(1000 * synced_at);
+    reboot(80);
+    EXPECT_TRUE(strict().fence(epoch, 0, kLeadingSentinel));
+    strict().getack_received("record:" + text_of(GroupRecord{epoch, 0, {strict().copy()}, {kLeadingSentinel}}));
+    strict().aof_synced();
+    return strict().info();
+  };
+  recover(4, 100);
+  EXPECT_THAT(recover(5, 200), HasSubstr("strict_loss_epoch:5\r\nstrict_loss_since:100\r\n"));
+  env_.clock.advance(Seconds(24 * 3600));
+  EXPECT_THAT(recover(6, 300), HasSubstr("strict_loss_epoch:6\r\nstrict_loss_since:300\r\n"));
+}
+
 TEST_F(VoterRestart, AStandInThatHasBecomeAVoterReportsNoLoss) {
   reboot(80);
   strict().getack_received("record:" + text_of(GroupRecord{3, 2, {strict().copy()}, {kLeadingSentinel}}));

@@ -71,6 +71,29 @@ TEST_F(StrictRecovery, AMajorityWaitsForNewestDataTimeout) {
   EXPECT_EQ(nodes[kReplica2].record->voters, (std::vector{id('1'), id('5'), id('6')}));
 }
 
+TEST_F(StrictRecovery, ANodeThatHasLostItsFilesIsNotWaitedFor) {
+  replicas_come_back();
+  come_back(kPrimary, '4', {0, 0}, kVoters[0]);
+  nodes[kPrimary].identity.clear();
+  tell();
+  run_for(10s);
+  EXPECT_FALSE(has_elected()) << "its files may have been repaired";
+  EXPECT_THAT(advice(), HasSubstr("without the data of a node whose files were changed"));
+  server(kPrimary).keys = 0;
+  ASSERT_TRUE(run_until([&] { return has_elected(); }, 2s));
+  EXPECT_EQ(current(), kReplica2);
+}
+
+TEST(PossibleLoss, ALaterOneIncludesAnEarlierOneThatIsStillShown) {
+  constexpr int64_t kTime = 1'700'000'000;
+  const PossibleLoss first{5, kTime - 9, kTime};
+  EXPECT_EQ(combined({}, first).since, first.since);
+  EXPECT_EQ(combined(first, {}).since, first.since);
+  EXPECT_EQ(combined(first, {6, kTime + 50, kTime + 60}).since, first.since);
+  EXPECT_EQ(combined({6, kTime + 50, kTime + 60}, first).epoch, 6);
+  EXPECT_EQ(combined(first, {6, kTime + 50, kTime + PossibleLoss::kShownSeconds}).since, kTime + 50);
+}
+
 TEST_F(StrictRecovery, AMinorityWaitsForAnOperator) {
   come_back(kReplica1, '5', {4, 900}, kVoters[1]);
   come_back(kReplica2, '6', {0, 950}, kVoters[2]);  // Its AOF is from before a full sync.

@@ -194,12 +194,11 @@ TEST(Blame, OnlyACrashOrALongRequestIsEvidence) {
 
 TEST(Blame, ABriefRequestIsFatalIfTheProcessEndedOrWasGrowing) {
   const link::RunningNotice slow{.tag = 7, .duration = Millis(40)}, growing{.tag = 7, .grew = true};
-  EXPECT_EQ(fatal_request(slow, Loss::process_ended), slow);
-  EXPECT_FALSE(fatal_request(slow, Loss::replaced));
-  EXPECT_EQ(fatal_request(growing, Loss::replaced), growing);
-  EXPECT_TRUE(fatal_request(growing, Loss::process_ended).value_or(growing).crashed);
-  EXPECT_FALSE(fatal_request({.tag = 7, .ended = true, .grew = true}, Loss::process_ended));
-  EXPECT_FALSE(fatal_request({}, Loss::process_ended));
+  EXPECT_TRUE(may_be_fatal(slow, Loss::process_ended));
+  EXPECT_FALSE(may_be_fatal(slow, Loss::replaced));
+  EXPECT_TRUE(may_be_fatal(growing, Loss::replaced));
+  EXPECT_FALSE(may_be_fatal({.tag = 7, .ended = true, .grew = true}, Loss::process_ended));
+  EXPECT_FALSE(may_be_fatal({}, Loss::process_ended));
 }
 
 TEST_F(Proxied, APipelineThatFillsTheMemoryOfTwoPrimariesIsNotSentToAThird) {
