@@ -18,6 +18,7 @@ holdfast_library(common/metrics DEPENDS common/base LIBRARIES prometheus-cpp::co
 
 holdfast_unit(common_io ASIO)
 holdfast_library(common/net ASIO DEPENDS common/base common/time common/log common/resp LIBRARIES uring)
+holdfast_library(common/trunk ASIO DEPENDS common/base common/time common/log common/link common/net)
 holdfast_library(common/tls ASIO DEPENDS common/base common/memory common/time common/log common/process common/config
                  common/net LIBRARIES OpenSSL::SSL)
 holdfast_library(common/http ASIO DEPENDS common/base common/memory common/time common/log common/process common/net
@@ -32,6 +33,6 @@ holdfast_library(common/page GENERATED ${page_assets} DEPENDS common/base common
 holdfast_library(common/session DEPENDS common/base common/memory common/time common/resp common/access common/net)
 holdfast_library(common/server ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/command common/access common/process common/config common/hello common/link common/net
-                 common/session)
+                 common/trunk common/session)
 holdfast_library(common/handlers DEPENDS common/base common/log common/command common/access common/config
                  common/session common/server)

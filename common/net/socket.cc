@@ -113,6 +113,10 @@ void set_keepalive(int fd, int seconds) {
   (void)::setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof count);
 }
 
+void limit_unsent_bytes(int fd, int bytes) {
+  (void)::setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
+}
+
 void make_disposable(int fd) {
   const linger reset{.l_onoff = 1, .l_linger = 0};
   (void)::setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);

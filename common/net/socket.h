@@ -33,6 +33,8 @@ void bind_source(int fd, const std::string& address);
 void set_no_delay(int fd, bool enabled);
 // Sends keepalive probes after `seconds` of silence: three, within as long again. 0 switches them off.
 void set_keepalive(int fd, int seconds);
+// Makes the socket refuse more output while this many bytes wait to be sent for the first time.
+void limit_unsent_bytes(int fd, int bytes);
 // Makes closing the connection send a reset. That discards unsent data and leaves no TIME_WAIT state, which would use up
 // local ports.
 void make_disposable(int fd);

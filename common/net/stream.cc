@@ -7,14 +7,27 @@
 #include <utility>
 #include <vector>
 
+#include "common/net/shared_transport.h"
 #include "common/net/watched_descriptor.h"
 
 namespace holdfast::net {
 
-// Turns the descriptor's events into calls of StreamEvents. Pending handlers share it, so it may outlive its stream.
-class Stream::Notifier final : public WatchedDescriptor, public std::enable_shared_from_this<Notifier> {
+// Turns the events of a descriptor or a SharedTransport into calls of StreamEvents. Pending handlers share it, so it may outlive its stream.
+class Stream::Notifier final : public WatchedDescriptor,
+                               public SharedTransport::Observer,
+                               public std::enable_shared_from_this<Notifier> {
  public:
   Notifier(boost::asio::io_context& io, StreamEvents& events) : WatchedDescriptor(io), events_(events) {}
+
+  void observe(SharedTransport& transport) {
+    shared_ = &transport;
+    transport.report_to(this);
+  }
+
+  void stop() {
+    if (shared_ != nullptr) std::exchange(shared_, nullptr)->report_to(nullptr);
+    unwatch();
+  }
 
   void start(Delivery delivery) {
     started_ = true;
@@ -31,12 +44,12 @@ class Stream::Notifier final : public WatchedDescriptor, public std::enable_shar
   }
 
   void wait_writable(IoStatus wanted) {
-    if (!begin(write_pending_)) return;
+    if (!begin(write_pending_) || shared_ != nullptr) return;
     write_needs_input_ = wanted == IoStatus::wants_read && started_;
     if (!write_needs_input_) when_writable(writer());
   }
 
-  bool waits_writable() const { return write_pending_ && watched(); }
+  bool waits_writable() const { return write_pending_ && is_open(); }
 
  private:
   // Ends a wait. An error needs no handling here, because the next read or write reports it.
@@ -44,12 +57,13 @@ class Stream::Notifier final : public WatchedDescriptor, public std::enable_shar
   struct Handler {
     void operator()(const boost::system::error_code& = {}) const {
       (*notifier).*pending = false;
-      if (notifier->watched()) (notifier->events_.*event)();
+      if (notifier->is_open()) (notifier->events_.*event)();
     }
     std::shared_ptr<Notifier> notifier;
   };
 
   StreamEvents& events_;
+  SharedTransport* shared_ = nullptr;
   Delivery delivery_ = Delivery::posted;
   bool started_ = false;
   bool early_input_ = false;  // arrived before start()
@@ -60,8 +74,9 @@ class Stream::Notifier final : public WatchedDescriptor, public std::enable_shar
   Handler<&Notifier::read_pending_, &StreamEvents::readable> reader() { return {shared_from_this()}; }
   Handler<&Notifier::write_pending_, &StreamEvents::writable> writer() { return {shared_from_this()}; }
 
+  bool is_open() const { return watched() || shared_ != nullptr; }
   // Returns false if the stream is closed or this wait has already begun.
-  bool begin(bool& pending) const { return watched() && !std::exchange(pending, true); }
+  bool begin(bool& pending) const { return is_open() && !std::exchange(pending, true); }
 
   void input_arrived() override {
     if (!started_) {
@@ -73,6 +88,12 @@ class Stream::Notifier final : public WatchedDescriptor, public std::enable_shar
     }
     if (std::exchange(write_needs_input_, false)) boost::asio::post(executor(), writer());
   }
+
+  void output_possible() override {
+    if (write_pending_) boost::asio::post(executor(), writer());
+  }
+
+  bool may_buffer_more() const override { return events_.may_buffer_more(); }
 };
 
 // The streams of one event loop that wait for check_for_end().
@@ -107,6 +128,10 @@ class Stream::EndChecks final : public boost::asio::execution_context::service {
 
 Stream::Stream(boost::asio::io_context& io, std::unique_ptr<Transport> transport, StreamEvents& events)
     : transport_(std::move(transport)), notifier_(std::make_shared<Notifier>(io, events)) {
+  if (shared() != nullptr) {
+    notifier_->observe(*shared());
+    return;
+  }
   (void)::fcntl(fd(), F_SETFL, ::fcntl(fd(), F_GETFL) | O_NONBLOCK);
   if (!notifier_->watch(fd())) close();
 }
@@ -122,7 +147,7 @@ void Stream::start(Delivery delivery) {
 void Stream::close() { release().reset(); }
 
 std::unique_ptr<Transport> Stream::release() {
-  notifier_->unwatch();
+  notifier_->stop();
   return std::move(transport_);
 }
 

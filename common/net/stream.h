@@ -26,6 +26,8 @@ class StreamEvents {
   virtual void readable() = 0;
   // Called once after wait_writable(), when the write can continue.
   virtual void writable() = 0;
+  // Returns whether a SharedTransport may let the peer send more ahead than the minimum.
+  virtual bool may_buffer_more() const { return true; }
 
  protected:
   ~StreamEvents() = default;
@@ -57,6 +59,7 @@ class Stream {
   std::string problem() const { return transport_->problem(); }
   bool encrypted() const { return transport_ != nullptr && transport_->encrypted(); }
   bool is_plain() const { return transport_ != nullptr && transport_->is_plain(); }
+  SharedTransport* shared() const { return transport_ == nullptr ? nullptr : transport_->shared(); }
   void free_buffers() {
     if (transport_ != nullptr) transport_->free_buffers();
   }

@@ -22,7 +22,9 @@ Transfer sent(ssize_t count) {
 
 }  // namespace
 
-Transport::~Transport() { ::close(fd_); }
+Transport::~Transport() {
+  if (owns_fd_) ::close(fd_);
+}
 
 std::string Transport::problem() const { return std::strerror(errno); }
 

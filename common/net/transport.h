@@ -36,10 +36,12 @@ struct Transfer {
   bool is_over() const { return status >= IoStatus::ended; }  // ended or failed
 };
 
+class SharedTransport;
+
 class Transport {
  public:
   // Takes over the connected `fd`, which must not block.
-  explicit Transport(int fd) : fd_(fd) {}
+  explicit Transport(int fd) : Transport(fd, true) {}
   virtual ~Transport();  // closes the socket, at once
   Transport(const Transport&) = delete;
   Transport& operator=(const Transport&) = delete;
@@ -63,9 +65,15 @@ class Transport {
   virtual void free_buffers() {}
   // Returns roughly how much memory the connection holds for itself.
   virtual size_t memory_bytes() const { return 0; }
+  // Returns null unless other connections use the same socket.
+  virtual SharedTransport* shared() { return nullptr; }
+
+ protected:
+  Transport(int fd, bool owns_fd) : fd_(fd), owns_fd_(owns_fd) {}
 
  private:
   const int fd_;
+  const bool owns_fd_;
 };
 
 // TCP or a unix socket, as it is.

@@ -1,5 +1,5 @@
-// A client's socket: on the executor's own event loop, or owned by an I/O thread. The functions are those of net::Stream.
-// Executor thread only.
+// A client's socket: on the executor's own event loop, owned by an I/O thread, or a channel of a trunk. The functions are
+// those of net::Stream. Executor thread only.
 #pragma once
 
 #include <sys/uio.h>
@@ -28,6 +28,7 @@ class ClientSocket {
 
   int fd() const { return own_ ? own_->fd() : fd_; }  // -1: it could not be watched, and is closed
   bool encrypted() const { return encrypted_; }
+  bool is_channel() const { return channel_ != nullptr; }  // fd() is that of its trunk
   bool reads_on_thread() const { return threaded_ != nullptr; }
   bool writes_on_thread() const { return !own_; }
   size_t thread_number() const { return own_ ? 0 : threaded_->thread() + 1; }  // 0: the executor
@@ -72,6 +73,7 @@ class ClientSocket {
   std::unique_ptr<ThreadedSocket> threaded_;
   boost::asio::io_context& io_;
   net::StreamEvents& events_;
+  net::SharedTransport* const channel_;
   const int fd_;
   const bool encrypted_;
 };

@@ -22,7 +22,8 @@ constexpr size_t kInputInTurn = 1024 * 1024;     // likewise
 constexpr size_t kBurst = 256 * 1024;            // sent to one client in one go, then others get their turn
 constexpr Nanos kQuiet = Seconds(2);             // buffers of an encrypted connection are freed after so long
 constexpr Nanos kPatience = Seconds(10);         // with a client that does not take its replies
-constexpr size_t kStrangersOutput = 16 * 1024;   // unsent replies to a client that has not logged in
+constexpr Nanos kChannelPatience = Millis(100);
+constexpr size_t kStrangersOutput = 16 * 1024;  // unsent replies to a client that has not logged in
 
 }  // namespace
 
@@ -38,11 +39,15 @@ Connection::Connection(Server& server, Turn& turn, std::unique_ptr<net::Transpor
   reply().gather(long_parts_);
   loopback_ = net::peer_is_loopback(fd);
   remote_ = net::peer_name(fd);
+  if (is_channel()) remote_ = server.channel_addresses.take(remote_);
   local_ = net::local_name(fd);
   created = last_interaction = last_heard = server.now();
 }
 
-Connection::~Connection() { link_.reset(); }  // it looks at the other members
+Connection::~Connection() {
+  link_.reset();  // it looks at the other members
+  if (is_channel()) server_.channel_addresses.release(remote_);
+}
 
 size_t Connection::object_bytes() const {
   return sizeof(Connection) + socket_.memory_bytes() + (link_ == nullptr ? 0 : link_->memory_bytes());
@@ -58,6 +63,8 @@ void Connection::start() {
 void Connection::readable() {
   if (!closing) turn_.read_soon(*this);
 }
+
+bool Connection::may_buffer_more() const { return server_.admits(*this); }
 
 void Connection::read() {
   if (in_request_) {  // its own command serves others meanwhile (loading): read when it is done
@@ -106,6 +113,7 @@ void Connection::end_of_input() {
 // The proxy keeps a link open and reports the client's end in a chunk, so any unread input may be that report.
 bool Connection::may_have_left() const {
   if (link_ != nullptr) return link_->input_ended() || socket_.has_unread_input();
+  if (is_channel()) return socket_.has_unread_input();
   return socket_.reads_on_thread() && net::peer_has_closed(socket_.fd());
 }
 
@@ -130,7 +138,7 @@ void Connection::go_on_reading(net::Transfer received) {
   if (received.must_wait() || socket_.reads_on_thread()) {
     return socket_.wait_readable(received.status, input_.bytes() == 0 || input_waits() ? 0 : input_.needed_bytes());
   }
-  if (!listed.unconfirmed) turn_.confirm_later(*this);
+  if (!listed.unconfirmed && !is_channel()) turn_.confirm_later(*this);
 }
 
 void Connection::count_input(size_t bytes) {
@@ -247,7 +255,8 @@ bool Connection::execute_pipeline(std::span<const ParsedRequest> parsed) {
 }
 
 void Connection::start_tls() {
-  if (!unix_ && link_ == nullptr && server_.accept_encrypted(socket_.fd(), input_.received())) return close_now();
+  if (!unix_ && link_ == nullptr && !is_channel() && server_.accept_encrypted(socket_.fd(), input_.received()))
+    return close_now();
   server_.tell_of_tls(*this);
   reply().error("ERR this port does not speak TLS");  // libraries take it for a "wrong version number" of TLS
   close_after_reply();
@@ -639,7 +648,8 @@ void Connection::check_output_limit() {
 }
 
 bool Connection::stands_still() const {
-  if (!socket_.is_full()) return false;
+  // A channel's window is much smaller than a socket's buffers, so every burst fills it for a moment.
+  if (!socket_.is_full() || (is_channel() && server_.now() - full_since_ < kChannelPatience)) return false;
   return messages_ > output_bytes() / 2 || server_.now() - std::max(full_since_, last_heard) > kPatience;
 }
 

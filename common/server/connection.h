@@ -71,6 +71,7 @@ class Connection final : public Session, private net::StreamEvents {
   // Frees the buffers before the connection closes. `input_too` requires that no input is being executed.
   void free_buffers(bool input_too);
 
+  bool is_channel() const { return socket_.is_channel(); }  // of a trunk
   bool in_request() const { return in_request_; }
   bool waits_at_gate() const;
   // Marks what the gate holds back of the output so far, unless a command is writing it.
@@ -92,7 +93,7 @@ class Connection final : public Session, private net::StreamEvents {
 
   std::string remote_address() const override { return remote_; }
   std::string local_address() const override { return local_; }
-  int file_descriptor() const override { return socket_.fd(); }
+  int file_descriptor() const override { return is_channel() ? -1 : socket_.fd(); }
   bool from_loopback() const override { return loopback_; }
   bool from_unix_socket() const override { return unix_; }
   bool encrypted() const override { return socket_.encrypted(); }
@@ -113,6 +114,7 @@ class Connection final : public Session, private net::StreamEvents {
 
   void readable() override;
   void writable() override;
+  bool may_buffer_more() const override;
   net::Transfer receive();
   void read_on(net::Transfer received, int reads);
   bool input_waits() const { return held_ || listed.to_resume; }  // for something other than more input

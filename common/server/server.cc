@@ -128,18 +128,33 @@ void Server::adopt(std::unique_ptr<net::Transport> transport) { accepted(std::mo
 
 bool Server::detach(Session& session, std::function<void(std::unique_ptr<net::Transport>)> receiver) {
   if (find(session.id) != &session || session.link != nullptr || session.type != ClientType::normal) return false;
-  connections_.at(session.id)->detach(std::move(receiver));
+  Connection& connection = *connections_.at(session.id);
+  if (connection.is_channel()) return false;
+  connection.detach(std::move(receiver));
   return true;
 }
 
+bool Server::make_trunk(Session& session) {
+  return !session.from_unix_socket() && detach(session, [this](std::unique_ptr<net::Transport> transport) {
+    turn_->trunks().add(std::move(transport));
+  });
+}
+
+size_t Server::trunk_count() const { return turn_->trunks().count(); }
+void Server::limit_channel_windows(uint64_t bytes) { turn_->trunks().windows.limit = bytes; }
+
+// A trunk with channels takes no place of its own, because they need no descriptors.
+size_t Server::places_taken() const { return connections_.size() + turn_->trunks().count_idle(); }
+
 // Clients in their handshake have the room that connected ones leave.
 void Server::accept_encrypted(int fd, std::string_view received, net::Encryption& encryption) {
-  if (connections_.size() >= settings.max_clients) {  // a reply would need the handshake
+  const size_t taken = places_taken();
+  if (taken >= settings.max_clients) {  // a reply would need the handshake
     ++stats.rejected_connections;
     ::close(fd);
     return;
   }
-  encryption.accept(fd, received, settings.max_clients - connections_.size(),
+  encryption.accept(fd, received, settings.max_clients - taken,
                     [this](Result<std::unique_ptr<net::Transport>> transport) {
                       if (transport) adopt(std::move(*transport));
                     });
@@ -155,7 +170,7 @@ bool Server::accept_encrypted(int fd, std::string_view received) {
 
 void Server::accepted(std::unique_ptr<net::Transport> transport, bool unix_socket) {
   refresh_now();
-  if (connections_.size() >= settings.max_clients) {
+  if (places_taken() >= settings.max_clients) {
     ++stats.rejected_connections;
     return refuse(*transport, handler_.mode() == "cluster" ? kTooManyWithCluster : kTooManyClients);
   }
@@ -165,8 +180,10 @@ void Server::accepted(std::unique_ptr<net::Transport> transport, bool unix_socke
       ++stats.rejected_connections;
       return refuse(*transport, kProtectedModeReply);
     }
-    net::set_no_delay(fd, true);
-    net::set_keepalive(fd, settings.tcp_keepalive_seconds);
+    if (transport->shared() == nullptr) {
+      net::set_no_delay(fd, true);
+      net::set_keepalive(fd, settings.tcp_keepalive_seconds);
+    }
   }
   ++stats.connections_received;
   auto* connection = new Connection(*this, *turn_, std::move(transport), unix_socket, next_client_id());

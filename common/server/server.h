@@ -19,6 +19,7 @@
 #include "common/command/command_table.h"
 #include "common/net/timer.h"
 #include "common/server/acl_file.h"
+#include "common/server/channel_addresses.h"
 #include "common/server/server_settings.h"
 #include "common/session/client_memory.h"
 #include "common/session/client_totals.h"
@@ -56,6 +57,7 @@ class Server {
   ClientMemory client_memory;  // counted under maxmemory-clients
   OutputMemory output_memory;
   PubSub pubsub{output_memory};
+  ChannelAddresses channel_addresses;
   access::Users users;
   // Returns whether the client has logged in or need not. Removing the password admits connected clients as well.
   bool admits(const Session& session) const { return session.authenticated || users.open_to_all(); }
@@ -82,6 +84,10 @@ class Server {
   // Ends a client without closing its socket. `receiver` gets the socket once the replies have been sent, unless the
   // connection fails first. Requests after the current one are dropped. Returns false for all but direct, normal clients.
   bool detach(Session& session, std::function<void(std::unique_ptr<net::Transport>)> receiver);
+  // Detaches a TCP client in the same way, and then serves each channel that it opens as a client (common/trunk).
+  bool make_trunk(Session& session);
+  size_t trunk_count() const;
+  void limit_channel_windows(uint64_t bytes);  // see link::WindowBudget
 
   // Sets io-threads, which counts the executor. Above 1, the other threads serve the clients' sockets. Clients that
   // are already connected stay on their threads.
@@ -194,6 +200,7 @@ class Server {
   Result<> listen(TcpPort& on, const TcpAddresses& where);
   Result<> open_tcp(const TcpAddresses& where, net::Encryption* encryption, Listeners& opened);
   void accept_encrypted(int fd, std::string_view received, net::Encryption& encryption);
+  size_t places_taken() const;  // of maxclients
   void accepted(std::unique_ptr<net::Transport> transport, bool unix_socket);
   void closed(Connection& connection);
   void recount_memory(Session& session);

@@ -45,7 +45,16 @@ struct Turn::Group {
 };
 
 Turn::Turn(Server& server, std::function<void(Connection&)> closed)
-    : server_(server), closed_(std::move(closed)), group_(std::make_unique<Group>()), confirm_timer_(server.io()) {}
+    : server_(server),
+      closed_(std::move(closed)),
+      group_(std::make_unique<Group>()),
+      confirm_timer_(server.io()),
+      trunks_(
+          server.io(),
+          [this] {
+            if (!posts_orders_) request_end();
+          },
+          [this](std::unique_ptr<net::Transport> channel) { server_.adopt(std::move(channel)); }) {}
 
 Turn::~Turn() = default;
 
@@ -88,6 +97,7 @@ void Turn::end() {
   // slow them down. A long turn is therefore followed by one that reads no client.
   const bool reads = !std::exchange(was_long_, false);
   if (reads) {
+    trunks_.read();
     if (!nested && !to_resume_.empty()) resume_connections();
     const size_t delivery = io_threads_ != nullptr ? io_threads_->deliver() : 0;
     read_connections(nested);
@@ -280,7 +290,9 @@ std::vector<size_t> Turn::io_thread_clients() const {
 
 void Turn::post_orders() {
   if (io_threads_ != nullptr) io_threads_->post();
+  trunks_.flush();
   posts_orders_ = false;
+  if (trunks_.has_work()) request_end();
 }
 
 void Turn::wait_at_gate(Connection& connection) {

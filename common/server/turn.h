@@ -1,7 +1,8 @@
 // The turn: what the event loop does for all clients between two waits for events. At its end it reads the clients that
 // have sent something and executes their requests, in groups with keys prefetched together; then it runs the hook
 // (which writes the log), sends all replies and closes connections. The calls below put work off until that end.
-// With I/O threads, the end begins by taking their batches and finishes by posting one to each. Executor thread only.
+// The end begins by reading the trunks and taking the batches of the I/O threads, and finishes by writing to each of
+// them. Executor thread only.
 #pragma once
 
 #include <cstddef>
@@ -13,6 +14,7 @@
 #include "common/net/send_batch.h"
 #include "common/net/timer.h"
 #include "common/server/turn_pacer.h"
+#include "common/trunk/trunks.h"
 
 namespace holdfast::server {
 
@@ -59,6 +61,8 @@ class Turn {
   std::vector<size_t> io_thread_clients() const;  // see Server
   IoThreads* io_threads() const;                  // null: the executor serves new sockets itself
 
+  trunk::Trunks& trunks() { return trunks_; }
+
  private:
   struct Group;
 
@@ -101,6 +105,7 @@ class Turn {
   bool confirming_ = false;
 
   net::SendBatch send_batch_;
+  trunk::Trunks trunks_;
   std::unique_ptr<IoThreads> io_threads_;
   bool posts_orders_ = false;  // the orders for the threads are about to be posted, and need no other end
 };

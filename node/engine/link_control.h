@@ -26,6 +26,7 @@ class LinkControl {
   // --- Commands.
   virtual void open(Call& call, bool resume) = 0;  // PROXY OPEN and PROXY RESUME
   virtual void watch(Call& call) = 0;              // PROXY WATCH
+  virtual void open_trunk(Call& call) = 0;         // PROXY TRUNK
   virtual void open_read_only(Call& call) = 0;     // PROXY READ
   virtual void report_status(Call& call) = 0;      // PROXY STATUS
   // Applies a PING from the primary or the AOF. Returns false if its argument is no record (node/proxy/stream_record.h).

@@ -6,6 +6,7 @@
 #include "common/base/random.h"
 #include "common/base/text.h"
 #include "common/link/client_id.h"
+#include "common/link/trunk_end.h"
 #include "common/log/log.h"
 #include "common/server/connection.h"
 #include "node/engine/admission.h"
@@ -151,6 +152,16 @@ void ProxyLinks::watch(Call& call) {
   if (node_.cluster() != nullptr) return call.reply.error(kInCluster);
   const auto added = hooks_.add_watcher(call.session);
   added ? call.reply.ok() : call.reply.error("ERR " + added.error().text);
+}
+
+// It needs no login and no role, because each channel is a new client that has to pass all checks itself.
+void ProxyLinks::open_trunk(Call& call) {
+  if (!is_first_command(call)) return call.reply.error(kNotFirst);
+  if (call.args[2] != link::kTrunkVersion)
+    return call.reply.error("NOPROTO This node does not know that version of the trunk protocol");
+  if (node_.cluster() != nullptr) return call.reply.error(kInCluster);
+  if (!call.server.make_trunk(call.session)) return call.reply.error("ERR A trunk needs a TCP connection of its own");
+  call.reply.ok();
 }
 
 std::optional<std::string> ProxyLinks::refusal_to_open(bool resume) const {
@@ -343,12 +354,13 @@ void ProxyLinks::run_queued(server::Session& session, std::span<const std::strin
 
 // Bookkeeping comes on top of maxmemory, so the parts without an option must stay in proportion on a small node.
 void ProxyLinks::limit_memory(uint64_t receipt_bytes, uint64_t max_memory) {
-  constexpr uint64_t kSmallestShare = 2 * 1024 * 1024;
+  constexpr uint64_t kSmallestShare = 2 * 1024 * 1024, kMaxWindowGrowth = 64 * 1024 * 1024;
   const uint64_t share = max_memory == 0 ? UINT64_MAX : std::max(max_memory / 10, kSmallestShare);
   receipts_.limit_memory(receipt_bytes);
   flow_.frame_budget()->limit = std::min<uint64_t>(link::FrameBudget::kMaxBytes, share);
   held_input_.limit_memory(flow_.frame_budget()->limit);
   subscribers_.messages().limit_memory(share);
+  node_.server().limit_channel_windows(std::min(share, kMaxWindowGrowth));
 }
 
 LinkControl::Memory ProxyLinks::memory() const {

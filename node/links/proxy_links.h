@@ -53,6 +53,7 @@ class ProxyLinks final : public LinkControl {
   // --- LinkControl.
   void open(Call& call, bool resume) override;
   void watch(Call& call) override;
+  void open_trunk(Call& call) override;
   void open_read_only(Call& call) override;
   void report_status(Call& call) override;
   bool apply_record(Call& call) override;

@@ -95,6 +95,8 @@ void add_proxy_rows(config::Registry& registry, ProxyOptions& options) {
                    "Milliseconds for which a client waits for a primary before it is disconnected.");
   registry.memory("proxy-max-memory", options.max_memory, 1 << 20, INT64_MAX, kFlags,
                   "Limit for the buffers of all clients. Near it, large requests and replies wait for their turn.");
+  registry.integer("proxy-trunks", options.trunks, 0, 16, kFlags,
+                   "Connections to each node that the clients share; 0 gives each client its own.");
   registry.boolean("proxy-share-port", options.share_port, kFlags,
                    "Let several proxies listen on the same port, for more cores or an upgrade.");
   registry.integer("proxy-read-port", options.read_port, 0, 65535, kFlags,

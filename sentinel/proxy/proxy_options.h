@@ -31,6 +31,7 @@ struct ProxyOptions : config::ServerOptions {
   std::string sentinel_user, sentinel_pass, sentinel_pass_file;
   Millis hold_time{30'000};
   uint64_t max_memory = uint64_t{1} << 30;
+  uint32_t trunks = 1;
   bool share_port = false;
   uint16_t read_port = 0, read_tls_port = 0;
   Millis read_max_lag{5000};

@@ -78,6 +78,7 @@ metrics::MetricSet proxy_metrics(const ProxyFacts& facts) {
             group);
   set.gauge("holdfast_proxy_sentinels_up", "Number of sentinels that respond to the proxy.", number(facts.sentinels_up),
             group);
+  set.gauge("holdfast_proxy_trunks", "Connections to the nodes that clients share.", number(facts.trunks), group);
   set.gauge("holdfast_proxy_buffer_bytes", "Memory of the requests and replies that the proxy holds.",
             number(facts.buffer_bytes), group);
   set.counter("holdfast_proxy_connections_total", "Number of clients that the proxy has accepted.",

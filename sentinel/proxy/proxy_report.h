@@ -30,6 +30,7 @@ struct ProxyFacts {
   size_t sentinels_up = 0;
 
   size_t linked = 0, relayed = 0, held = 0;  // clients
+  size_t trunks = 0;
   uint64_t buffer_bytes = 0;
   uint64_t connections = 0, rejected_connections = 0;
   uint64_t resumes = 0, recorded_replies = 0;

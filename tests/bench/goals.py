@@ -29,7 +29,8 @@ TYPES = {"ZRANK in 1M, pipeline 32": 0.35} | {
 }
 # The primary's CPU time in a deployment, of the faster peer's, at most: by traffic, and by what follows it in the work's name.
 DEPLOYED = {
-    deployed.SETS.name: {"": 0.75, PROXIED: 0.9}, deployed.GETS.name: {"": 0.8}, deployed.PIPELINED.name: {"": 0.4, PROXIED: 0.55},
+    deployed.SETS.name: {"": 0.75, PROXIED: 0.3}, deployed.GETS.name: {"": 0.8, PROXIED: 0.2},
+    deployed.PIPELINED.name: {"": 0.4, PROXIED: 0.55},
 }  # fmt: skip
 # The same for the proxy's CPU time when the clients saturate it.
 PROXY = {deployed.SETS: 0.5, deployed.GETS: 0.7, deployed.PIPELINED: 0.22}

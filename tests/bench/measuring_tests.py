@@ -83,6 +83,21 @@ GROUPS = {
         "clients, and the times are those of the other two clients.",
         ("fault", "", "rounds", "median", "max", "acknowledged writes", "lost"),
     ),
+    "trunks": Group(
+        "integration/test_trunk_cost.py::test_what_a_request_costs",
+        {"HOLDFAST_PROXY_ROUNDS": "5"},
+        "CPU time per request in µs, of the primary + the proxies, as medians. In parentheses are the primary's time and the sum, relative to the "
+        "faster peer on direct connections. Each primary has two replicas and an AOF, and Holdfast's is in strict mode. It has one core, and all "
+        "else shares the other with redis-benchmark. TLS is used between the proxy and the nodes, and among the nodes.",
+        ("", "SET, 50 clients", "GET, 50 clients", "SET, 500 clients", "SET, pipeline 16", "SET, 1 client"),
+    ),
+    "trunk-latency": Group(
+        "integration/test_trunk_cost.py",
+        {"HOLDFAST_PROXY_ROUNDS": "5", "PYTEST_ADDOPTS": "-k latency"},
+        "The p99 latency in µs of 2,000 small GETs per second from 50 clients of one proxy, as medians, and relative to a connection for each "
+        "client. The goal beside another client is a ratio of 2. Packets are lost in both directions between the proxy and the node.",
+        ("", "proxy-trunks 0", "proxy-trunks 1", "proxy-trunks 4"),
+    ),
     "proxy-haproxy": Group(
         "integration/test_proxy_cost.py::test_what_a_request_costs",
         {"HOLDFAST_PROXY_ROUNDS": "5"},
@@ -97,7 +112,7 @@ GROUPS = {
         "Many clients of one proxy in front of three nodes in strict mode. Memory is the growth of the resident size, without the kernel's socket "
         "buffers. The time to resume runs from `kill -9` until the last client is served, so it includes the failover with `fast-down`. The goals "
         "are 4 KB and one second for 10,000 clients. There are fewer clients if the file limit does not allow two descriptors for each. "
-        "Resuming opens a TCP connection per client, and all processes share two cores.",
+        "All processes share two cores.",
         ("", "clients", "proxy", "HAProxy"),
     ),
     "sentinel-scale": Group(

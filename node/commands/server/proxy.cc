@@ -52,6 +52,7 @@ constexpr CommandRow kOpeningRows[] = {
     {opening("read", -6), pass_to_links<&LinkControl::open_read_only>},
     {opening("resume", 7), open<true>},
     {opening("status", 2), pass_to_links<&LinkControl::report_status>},
+    {opening("trunk", 3), pass_to_links<&LinkControl::open_trunk>},
     {opening("watch", 2), pass_to_links<&LinkControl::watch>},
 };
 
@@ -72,6 +73,8 @@ proxy|resume version origin place=(LOCAL | REMOTE) hold-time:integer claim
   Opens a link for a client whose previous link was lost; the proxy sends it
 proxy|status
   Reports whether the node can serve read-only links; the proxy sends it
+proxy|trunk version
+  Turns a connection into a trunk, which carries many links; the proxy sends it
 proxy|watch
   Asks for a notice when a request of a link runs for long or crashes the node; the proxy sends it
 )";

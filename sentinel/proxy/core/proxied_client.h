@@ -136,7 +136,8 @@ class ProxiedClient {
   // end_input(), it still resumes a lost link, because a blocking command may just have taken an element.
   void withdraw() { withdrawn_ = true; }
   bool sends_no_more() const { return input_ended_ || withdrawn_; }
-  void describe(Fields& field);  // see saved_state.cc
+  void use_passwords(const KnownPasswords& passwords) { passwords_ = &passwords; }  // for a restored greeting
+  void describe(Fields& field);                                                     // see saved_state.cc
   bool operator==(const ProxiedClient&) const = default;
 
  private:

@@ -25,6 +25,7 @@ void Client::Side::writable() {
 }
 
 void Client::Side::open(boost::asio::io_context& io, std::unique_ptr<net::Transport> transport) {
+  is_channel = transport->shared() != nullptr;
   stream = std::make_unique<net::Stream>(io, std::move(transport), *this);
   if (stream->fd() < 0) return close();
   stream->start(net::Stream::Delivery::at_once);
@@ -32,13 +33,13 @@ void Client::Side::open(boost::asio::io_context& io, std::unique_ptr<net::Transp
 
 void Client::Side::close() {
   stream.reset();
-  pending = unconfirmed = false;
+  is_channel = pending = unconfirmed = false;
 }
 
 net::Transfer Client::Side::read(std::span<char> buffer) {
   const net::Transfer received = stream->read_some(buffer);
   pending = received.status == net::IoStatus::done;
-  unconfirmed = received.status == net::IoStatus::drained;
+  unconfirmed = received.status == net::IoStatus::drained && !is_channel;
   if (received.must_wait()) stream->wait_readable(received.status);
   return received;
 }
@@ -76,7 +77,12 @@ void Client::connected(std::unique_ptr<net::Transport> transport, const ProxyOpt
   if (node_.stream != nullptr) core.greet({origin_, local_, may_relay, options.hold_time, &passwords}, now);
 }
 
+trunk::Channel* Client::channel() const {
+  return node_.is_channel ? static_cast<trunk::Channel*>(node_.stream->shared()) : nullptr;
+}
+
 void Client::close_node() {
+  channel_request.reset();
   if (connector != nullptr) std::exchange(connector, nullptr)->cancel();
   node_.close();
   node_deaf_ = probing_ = false;
@@ -86,7 +92,7 @@ void Client::close_node() {
 bool Client::node_is_silent(Instant now) {
   if (node_.stream == nullptr) return false;
   const bool linked = core.state() == State::linked, probes = core.state() == State::greeting || (linked && !real_);
-  if (std::exchange(probing_, probes) != probes)
+  if (std::exchange(probing_, probes) != probes && !node_.is_channel)
     net::set_keepalive(node_descriptor(),
                        probes ? LinkSilence::kProbeKeepaliveSeconds : LinkSilence::kKeepaliveSeconds);
   const Millis patience = probes ? LinkSilence::kProbePatience : LinkSilence::kPatience;

@@ -17,6 +17,7 @@
 #include "sentinel/proxy/core/memory_budget.h"
 #include "sentinel/proxy/core/proxied_client.h"
 #include "sentinel/proxy/core/waiting_room.h"
+#include "sentinel/proxy/io/trunk_pool.h"
 #include "sentinel/proxy/proxy_options.h"
 
 namespace holdfast::sentinel::proxy {
@@ -44,9 +45,11 @@ class Client {
   void close_node();  // and gives up connecting
   void close_client();
   bool has_client() const { return client_.stream != nullptr; }
-  int node_descriptor() const { return node_.stream->fd(); }
-  bool node_is_silent(Instant now);                 // its host does not respond; call it regularly
-  bool is_stalled_by_partition(Instant now) const;  // which has just ended
+  bool is_encrypted() const { return has_client() && client_.stream->encrypted(); }
+  int node_descriptor() const { return node_.stream->fd(); }  // may be that of a trunk
+  trunk::Channel* channel() const;                            // null unless its link is on a trunk
+  bool node_is_silent(Instant now);                           // its host does not respond; call it regularly
+  bool is_stalled_by_partition(Instant now) const;            // which has just ended
 
   // Read once, if there may be something and the core takes it. Return whether they have.
   bool read_client(std::span<char> buffer, Instant now);
@@ -64,10 +67,10 @@ class Client {
   bool finish(Instant now);                // for an ended client; returns whether its socket may be closed now
 
   // --- A takeover; see server_takeover.cc.
-  // Returns the client's socket, followed by that of its link unless the new process must open another. Returns none if
-  // the client must stay in this process.
-  std::vector<int> passable_sockets() const;
-  bool has_only_encrypted_link() const;
+  // Returns the client's socket, followed by that of its link if that has its own and can be passed. Returns nothing if
+  // the client must stay in this process. A client whose trunk is passed goes with it, even if its socket is closed.
+  std::optional<std::vector<int>> passable_sockets(bool with_trunk) const;
+  bool may_be_passed_without_link() const;  // and has one that has no plain socket of its own
   void describe(Fields& field);
   Result<> restore(std::string_view text, std::unique_ptr<net::Transport> link, Instant now);  // `link` may be null
 
@@ -79,6 +82,7 @@ class Client {
   ProxiedClient::State known_state = ProxiedClient::State::held;
   std::optional<WaitingRoom::Ticket> ticket;
   std::shared_ptr<net::Connector> connector;
+  TrunkPool::Request channel_request;
   bool attempting = false, interrupted = false;
   bool scheduled = false, to_confirm = false;
   bool input_paused = false;
@@ -97,7 +101,7 @@ class Client {
 
     Client& client;
     std::unique_ptr<net::Stream> stream;
-    bool pending = false, unconfirmed = false;
+    bool is_channel = false, pending = false, unconfirmed = false;
   };
 
   bool discards_input() const { return drain_ != nullptr && drain_->discards_input(); }
@@ -107,7 +111,7 @@ class Client {
 
   boost::asio::io_context& io_;
   Owner& owner_;
-  const bool real_;
+  bool real_;
   bool local_ = true;
   bool node_deaf_ = false;     // nothing more is written to it
   bool probing_ = false;       // the connection to the node has the short keepalive

@@ -4,6 +4,7 @@
 
 #include <csignal>
 
+#include "common/link/trunk_end.h"
 #include "common/log/log.h"
 #include "common/process/process.h"
 #include "sentinel/proxy/takeover/reload_command.h"
@@ -105,12 +106,17 @@ void Lifecycle::wait_until_prepared() {
       return timer_.start(kReloadPoll, [this] { wait_until_prepared(); });
     return cancel(fmt::format("the new process did not start within {} s", kTimeToPrepare.count()));
   }
-  if (const auto prepared = reload_->channel.receive("prepared"); !prepared) return cancel(prepared.error().text);
+  const auto prepared = reload_->channel.receive("prepared");
+  if (!prepared) return cancel(prepared.error().text);
+  Abilities abilities;
+  Fields fields(prepared->body);
+  abilities.describe(fields);
+  server_.set_successor(abilities.trunk_version == link::kTrunkVersion);
   timer_.start(Nanos(0), [this] { wait_until_settled(clock_.now() + kTimeToSettle); });
 }
 
 void Lifecycle::wait_until_settled(Instant deadline) {
-  if (!server_.settle_encrypted_links() && clock_.now() < deadline) {
+  if (!server_.settle_unpassable_links() && clock_.now() < deadline) {
     return timer_.start(kReloadPoll, [this, deadline] { wait_until_settled(deadline); });
   }
   const auto passed = transfer();

@@ -12,6 +12,7 @@
 #include "common/config/option_list.h"
 #include "common/config/password_warnings.h"
 #include "common/config/read_sources.h"
+#include "common/link/trunk_end.h"
 #include "common/log/log.h"
 #include "common/net/socket.h"
 #include "common/net/timer.h"
@@ -54,7 +55,9 @@ Result<> take_over(Predecessor& predecessor, ProxyServer& server) {
   Channel& channel = predecessor.channel;
   auto done = server.check_connectivity(predecessor.offer);
   if (done) done = server.listen(&predecessor.listeners);
-  if (done) done = channel.send("prepared");
+  Fields abilities;
+  Abilities{std::string(link::kTrunkVersion)}.describe(abilities);
+  if (done) done = channel.send("prepared", abilities.take_text());
   if (done) done = server.receive_state(channel);
   if (done) done = channel.send("restored");
   if (!done) return done;

@@ -40,8 +40,9 @@ ProxyServer::ProxyServer(boost::asio::io_context& io, const Clock& clock, const 
       sentinels_(
           io, clock, options, passwords, outgoing_encryption_, [this] { primary_changed(); },
           [this](const std::vector<Endpoint>& replicas) { reads_.listed(replicas); }),
-      primary_(Upstream::Context{io, clock, options, passwords, outgoing_encryption_, *this}),
-      reads_(Upstream::Context{io, clock, options, passwords, outgoing_encryption_, *this}, sentinels_, *this),
+      trunks_(io, clock, options.max_memory, [this] { request_turn(); }),
+      primary_(Upstream::Context{io, clock, options, passwords, outgoing_encryption_, trunks_, *this}),
+      reads_(Upstream::Context{io, clock, options, passwords, outgoing_encryption_, trunks_, *this}, sentinels_, *this),
       buffer_(MemoryBudget::kMaxRead),
       confirm_timer_(io),
       sweep_timer_(io) {
@@ -103,12 +104,16 @@ Client* ProxyServer::find(uint64_t id) {
 void ProxyServer::serve_soon(Client& client) {
   if (std::exchange(client.scheduled, true)) return;
   scheduled_.push_back(&client);
+  request_turn();
+}
+
+void ProxyServer::request_turn() {
   if (!std::exchange(turn_posted_, true)) boost::asio::post(io_.get_executor(), [this] { turn(); });
 }
 
 void ProxyServer::turn() {
-  turn_posted_ = false;
   now_ = clock_.now();
+  trunks_.trunks().read();
   serving_.swap(scheduled_);
   for (size_t first = 0; first < serving_.size(); first += kGroup) {
     const auto group = std::span(serving_).subspan(first, std::min(kGroup, serving_.size() - first));
@@ -121,6 +126,9 @@ void ProxyServer::turn() {
   if (const auto id = budget_.take_wakeup()) serve_soon(*find(*id));
   if (std::exchange(deliveries_are_urgent_, false) || deliveries_.size() >= kDeliveryBatch) report_deliveries();
   primary_.admit(now_);
+  trunks_.trunks().flush();
+  turn_posted_ = false;
+  if (!scheduled_.empty() || trunks_.trunks().has_work()) request_turn();
   if (draining_since_) stop_if_drained();
 }
 
@@ -302,6 +310,8 @@ void ProxyServer::replace_silent_links() {
     const bool stalled = healed && !client->core.read_only() && client->is_stalled_by_partition(now_);
     if (!stalled && !client->node_is_silent(now_)) continue;
     partitioned_ |= id == watcher_;
+    if (id == watcher_) primary_.distrust_trunks();
+    if (const trunk::Channel* channel = client->channel()) channel->trunk().retire();
     net::make_disposable(client->node_descriptor());
     if (client->attempting) route_of(*client).attempt_failed(*client, "its host does not respond");
     if (client->known_state == State::greeting) client->known_state = State::held;
@@ -316,6 +326,7 @@ void ProxyServer::replace_outdated_links(const Client& watcher) {
   for (const auto& [id, client] : clients_) {
     ProxiedClient& core = client->core;
     if (core.read_only() || !core.is_outdated_by(watcher.core) || !core.survives_link_loss()) continue;
+    if (const trunk::Channel* channel = client->channel()) channel->trunk().retire();
     core.link_lost(false, now_);
     follow_state(*client);
     serve_soon(*client);
@@ -368,6 +379,7 @@ void ProxyServer::sweep() {
     add_client(nullptr, false);
   }
   primary_.keep_watching();
+  trunks_.sweep();
   reads_.sweep(now_);
   replace_silent_links();
   facts_.linked = facts_.relayed = facts_.held = 0;
@@ -398,6 +410,7 @@ void ProxyServer::sweep() {
       primary_.down_since() && now_ - std::max(*primary_.down_since(), sentinels_.busy_at()) > options_.hold_time;
   facts_.outage_confirmed = sentinels_.locator().confirms_outage();
   facts_.reads = reads_.facts();
+  facts_.trunks = trunks_.trunks().count();
   facts_.problem = primary_.problem();
   facts_.rejected_connections = listeners_.rejected_connections();
   facts_.stopping = draining_since_.has_value();

@@ -41,9 +41,10 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   // Fails if the old process reaches a sentinel or the primary, and this one does not. It runs the event loop, so call
   // it before listen().
   Result<> check_connectivity(const Offer& offer);
-  // An encrypted link must be resumed, which some requests in flight prevent. This pauses the input of such links until
-  // resume_input(), and returns whether their replies have arrived.
-  bool settle_encrypted_links();
+  void set_successor(bool takes_trunks) { successor_takes_trunks_ = takes_trunks; }
+  // A link that cannot be passed must be resumed, which some requests in flight prevent. This pauses the input of such
+  // links until resume_input(), and returns whether their replies have arrived.
+  bool settle_unpassable_links();
   void resume_input();
   Result<size_t> send_state(Channel& channel);  // returns the number of clients sent
   Result<> receive_state(Channel& channel);     // between listen() and start()
@@ -51,7 +52,11 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
 
  private:
   void describe(Fields& field);
-  Result<> receive_client(Channel& channel);
+  using PassedTrunks = std::vector<TrunkPool::Passed>;
+  PassedTrunks passable_trunks() const;
+  std::vector<Client*> passable_clients(const PassedTrunks& trunks) const;
+  Result<> receive_trunk(Channel& channel, PassedTrunks& trunks);
+  Result<> receive_client(Channel& channel, const PassedTrunks& trunks);
 
   size_t client_count() const override { return clients_.size() - (watcher_ != 0 ? 1 : 0); }
   void add_client(std::unique_ptr<net::Transport> transport, bool read_only) override;
@@ -59,6 +64,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   Route& route_of(const Client& client) { return client.core.read_only() ? static_cast<Route&>(reads_) : primary_; }
 
   void serve_soon(Client& client) override;
+  void request_turn();
   void turn();
   void read(Client& client);
   void serve(Client& client);
@@ -95,6 +101,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   Listeners listeners_;
   std::unique_ptr<http::Server> http_;
   SentinelLinks sentinels_;
+  TrunkPool trunks_;
   Upstream primary_;
   ReadRouter reads_;
   link::RunningNotice last_notice_;  // that was evidence
@@ -121,6 +128,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   net::Timer confirm_timer_, sweep_timer_;
   std::optional<Instant> draining_since_;
   bool told_of_relay_ = false;
+  bool successor_takes_trunks_ = false;
   ProxyFacts facts_;
 };
 

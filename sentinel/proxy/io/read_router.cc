@@ -19,7 +19,7 @@ constexpr std::string_view kReadsUnsupported =
     "0.4.0 on the nodes.";
 
 Upstream::Context for_readers(const Upstream::Context& shared, Upstream::Owner& owner) {
-  return {shared.io, shared.clock, shared.options, shared.passwords, shared.encryption, owner, true};
+  return {shared.io, shared.clock, shared.options, shared.passwords, shared.encryption, shared.trunks, owner, true};
 }
 
 }  // namespace

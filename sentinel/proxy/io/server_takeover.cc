@@ -1,6 +1,7 @@
 // The parts of ProxyServer and Client that pass their sockets and state to a new process, and restore them there. Other
 // releases read these fields, so follow the rules in docs/formats/proxy-takeover.md when you change them.
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "common/net/resolver.h"
@@ -12,7 +13,49 @@
 
 namespace holdfast::sentinel::proxy {
 
+namespace {
+
+// Where a client's link is, if it is a channel. Trunks count from 1, in the order of their messages.
+struct ChannelPlace {
+  size_t trunk = 0;
+  link::TrunkEnd::ChannelId channel = 0;
+
+  void describe(Fields& field) {
+    field("trunk", trunk);
+    field("channel", channel);
+  }
+};
+
+struct SavedTrunk {
+  TrunkPool::Key key;
+  bool takes_channels = false;
+  std::string state;
+
+  void describe(Fields& field) {
+    key.describe(field);
+    field("takes_channels", takes_channels);
+    field("state", state);
+  }
+};
+
+ChannelPlace place_of(const Client& client, const std::vector<TrunkPool::Passed>& trunks) {
+  const trunk::Channel* channel = client.channel();
+  for (size_t i = 0; channel != nullptr && i < trunks.size(); ++i) {
+    if (trunks[i].trunk.get() == &channel->trunk()) return {i + 1, channel->id()};
+  }
+  return {};
+}
+
+}  // namespace
+
 // --- The fields.
+
+void TrunkPool::Key::describe(Fields& field) {
+  field("node", node);
+  field("source_address", source_address);
+  field("for_reads", for_reads);
+  field("slot", slot);
+}
 
 void ProxyServer::describe(Fields& field) {
   field("sentinels", sentinels_);
@@ -80,17 +123,23 @@ void Client::describe(Fields& field) {
 
 // --- The old process.
 
-std::vector<int> Client::passable_sockets() const {
+std::optional<std::vector<int>> Client::passable_sockets(bool with_trunk) const {
   const ProxiedClient::State state = core.state();
-  if (!has_client() || !client_.stream->is_plain() || state == ProxiedClient::State::ended) return {};
+  if (state == ProxiedClient::State::ended) return std::nullopt;
+  if (with_trunk) return has_client() ? std::vector{client_.stream->fd()} : std::vector<int>();
+  if (!has_client() || !client_.stream->is_plain()) return std::nullopt;
   const bool served = state == ProxiedClient::State::linked || state == ProxiedClient::State::relayed;
-  if (served && node_.stream->is_plain()) return {client_.stream->fd(), node_.stream->fd()};
-  if (!core.survives_link_loss() || core.input_ended()) return {};
-  return {client_.stream->fd()};
+  if (served && node_.stream->is_plain()) return std::vector{client_.stream->fd(), node_.stream->fd()};
+  if (!core.survives_link_loss() || core.input_ended()) return std::nullopt;
+  return std::vector{client_.stream->fd()};
 }
 
-bool Client::has_only_encrypted_link() const {
+bool Client::may_be_passed_without_link() const {
   return has_client() && client_.stream->is_plain() && node_.stream != nullptr && !node_.stream->is_plain();
+}
+
+ProxyServer::PassedTrunks ProxyServer::passable_trunks() const {
+  return successor_takes_trunks_ ? trunks_.passable() : PassedTrunks();
 }
 
 std::vector<int> ProxyServer::listening_sockets() const {
@@ -106,10 +155,11 @@ void ProxyServer::add_connectivity(Offer& offer) {
   offer.primary_serves = !primary_.down_since() && !partitioned_;
 }
 
-bool ProxyServer::settle_encrypted_links() {
+bool ProxyServer::settle_unpassable_links() {
+  const PassedTrunks trunks = passable_trunks();
   bool settled = true;
   for (const auto& [id, client] : clients_) {
-    if (!client->has_only_encrypted_link()) continue;
+    if (!client->may_be_passed_without_link() || place_of(*client, trunks).trunk != 0) continue;
     client->input_paused = true;
     settled &= !client->core.awaits_prompt_reply();
   }
@@ -122,22 +172,36 @@ void ProxyServer::resume_input() {
   }
 }
 
-Result<size_t> ProxyServer::send_state(Channel& channel) {
+std::vector<Client*> ProxyServer::passable_clients(const PassedTrunks& trunks) const {
   std::vector<Client*> passed;
   for (const auto& [id, client] : clients_) {
-    if (!client->passable_sockets().empty()) passed.push_back(client.get());
+    if (client->passable_sockets(place_of(*client, trunks).trunk != 0)) passed.push_back(client.get());
   }
-  size_t count = passed.size();
+  return passed;
+}
+
+Result<size_t> ProxyServer::send_state(Channel& channel) {
+  const PassedTrunks trunks = passable_trunks();
+  const std::vector<Client*> passed = passable_clients(trunks);
+  size_t count = passed.size(), trunk_count = trunks.size();
   facts_.rejected_connections = listeners_.rejected_connections();
   Fields shared;
   describe(shared);
   shared("clients", count);
+  shared("trunks", trunk_count);
   auto sent = channel.send("state", shared.take_text());
+  for (const auto& [key, trunk] : trunks) {
+    Fields fields;
+    SavedTrunk{key, trunk->takes_channels(), trunk->save()}.describe(fields);
+    if (sent) sent = channel.send("trunk", fields.take_text(), std::array{trunk->fd()});
+  }
   for (size_t i = 0; sent && i < count; ++i) {
     Fields fields;
     passed[i]->describe(fields);
     if (passed[i]->core.read_only()) reads_.describe_client(fields, *passed[i]);
-    sent = channel.send("client", fields.take_text(), passed[i]->passable_sockets());
+    ChannelPlace place = place_of(*passed[i], trunks);
+    place.describe(fields);
+    sent = channel.send("client", fields.take_text(), *passed[i]->passable_sockets(place.trunk != 0));
   }
   if (!sent) return std::unexpected(sent.error());
   return count;
@@ -148,14 +212,15 @@ size_t ProxyServer::retire() {
   now_ = clock_.now();
   listeners_.abandon();
   http_->stop();
-  const auto is_passed = [](const Client* client) { return !client->passable_sockets().empty(); };
-  std::erase_if(scheduled_, is_passed);
-  for (auto next = clients_.begin(); next != clients_.end();) {
-    Client& client = *(next++)->second;
-    if (!is_passed(&client)) continue;
-    route_of(client).leave(client);
-    if (client.interrupted) interruptions_.client_gone(now_);
-    remove(client);
+  const PassedTrunks trunks = passable_trunks();
+  const std::vector<Client*> passed = passable_clients(trunks);
+  for (const auto& [key, trunk] : trunks) trunk->close();  // first, so that closing its channels sends nothing either
+  for (Client* client : passed) client->scheduled = false;
+  std::erase_if(scheduled_, [](const Client* client) { return !client->scheduled; });
+  for (Client* client : passed) {
+    route_of(*client).leave(*client);
+    if (client->interrupted) interruptions_.client_gone(now_);
+    remove(*client);
   }
   resume_input();
   shut_down();
@@ -193,6 +258,7 @@ Result<> Client::restore(std::string_view text, std::unique_ptr<net::Transport> 
   Fields fields(text);
   describe(fields);
   if (auto valid = fields.result(); !valid) return valid;
+  const bool had_socket = std::exchange(real_, true);
   const bool has_link = link != nullptr;
   if (has_link) {
     node_.open(io_, std::move(link));
@@ -200,7 +266,8 @@ Result<> Client::restore(std::string_view text, std::unique_ptr<net::Transport> 
     close_node();
     core.link_lost(false, now);
   }
-  if (!has_client() || (has_link && node_.stream == nullptr)) return fail("the event loop has no room for its sockets");
+  if ((had_socket && !has_client()) || (has_link && node_.stream == nullptr))
+    return fail("the event loop has no room for its sockets");
   known_state = core.state();
   return {};
 }
@@ -211,33 +278,62 @@ Result<> ProxyServer::receive_state(Channel& channel) {
   now_ = clock_.now();
   Fields shared(state->body);
   describe(shared);
-  size_t count = 0;
+  size_t count = 0, trunk_count = 0;
   shared("clients", count);
+  shared("trunks", trunk_count);
   facts_.primary = sentinels_.locator().primary();
   shared.require("primary", facts_.primary || primary_.down_since());
   if (auto valid = shared.result(); !valid) return valid;
   if (facts_.primary) primary_.set_address(*facts_.primary);
+  PassedTrunks trunks;
+  while (trunks.size() < trunk_count) {
+    if (const auto received = receive_trunk(channel, trunks); !received) {
+      return fail("cannot take over a trunk: {}", received.error().text);
+    }
+  }
   for (; count > 0; --count) {
-    if (const auto received = receive_client(channel); !received) {
+    if (const auto received = receive_client(channel, trunks); !received) {
       return fail("cannot take over a client: {}", received.error().text);
     }
   }
+  for (const auto& [key, trunk] : trunks) trunk->close_unclaimed();
   return {};
 }
 
-Result<> ProxyServer::receive_client(Channel& channel) {
+Result<> ProxyServer::receive_trunk(Channel& channel, PassedTrunks& trunks) {
+  auto message = channel.receive("trunk");
+  if (!message) return std::unexpected(message.error());
+  SavedTrunk saved;
+  Fields fields(message->body);
+  saved.describe(fields);
+  fields.require("socket", message->sockets.size() == 1);
+  if (auto valid = fields.result(); !valid) return valid;
+  auto transport = std::make_unique<net::SocketTransport>(message->sockets[0].release());
+  trunks.push_back({saved.key, trunks_.add(saved.key, std::move(transport), saved.takes_channels)});
+  return trunks.back().trunk->restore(saved.state);
+}
+
+Result<> ProxyServer::receive_client(Channel& channel, const PassedTrunks& trunks) {
   auto message = channel.receive("client");
   if (!message) return std::unexpected(message.error());
   const auto transport = [&](size_t i) {
     return i < message->sockets.size() ? std::make_unique<net::SocketTransport>(message->sockets[i].release())
                                        : nullptr;
   };
+  Fields fields(message->body);
+  ChannelPlace place;
+  place.describe(fields);
+  std::unique_ptr<net::Transport> link = transport(1);
+  if (place.trunk != 0 && place.trunk <= trunks.size())
+    link = trunks[place.trunk - 1].trunk->claim_channel(place.channel);
+  fields.require("channel", place.trunk == 0 ? !message->sockets.empty() : link != nullptr);
+  if (auto valid = fields.result(); !valid) return valid;
   const uint64_t id = next_id_++;
   Client::Owner& owner = *this;
   Client& client = *(clients_[id] = std::make_unique<Client>(io_, owner, id, transport(0), now_));
-  if (auto restored = client.restore(message->body, transport(1), now_); !restored) return restored;
+  if (auto restored = client.restore(message->body, std::move(link), now_); !restored) return restored;
+  client.core.use_passwords(passwords_.of_clients());
   if (client.core.read_only()) {
-    Fields fields(message->body);
     reads_.describe_client(fields, client);
     if (auto valid = fields.result(); !valid) return valid;
   }

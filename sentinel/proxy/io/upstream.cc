@@ -32,11 +32,14 @@ Upstream::Upstream(const Context& context)
       admit_timer_(context.io) {}
 
 void Upstream::set_address(const Endpoint& address) {
+  if (address_) distrust_trunks();
   address_ = address;
   watch_.close();
   watch_.keep_open(address);
   room_.primary_changed();
 }
+
+void Upstream::distrust_trunks() { context_.trunks.distrust(*address_, context_.for_reads); }
 
 void Upstream::keep_watching() {
   if (!room_.down_since()) watch_.keep_open(*address_);
@@ -66,24 +69,48 @@ void Upstream::connect(Client& client) {
   if (!client.is_real() || room_.down_since() || client.core.has_been_linked()) watch_.keep_open(*address_);
   client.ticket.reset();
   client.attempting = true;
-  const auto done = [this, &client, began = context_.clock.now()](Result<std::unique_ptr<net::Transport>> transport) {
+  const Instant began = context_.clock.now();
+  const ProxyOptions& options = context_.options;
+  // The proxy's own link has a socket, so that it can show that the node is reachable while a trunk is stalled.
+  if (options.trunks == 0 || !client.is_real()) return connect_socket(client, began);
+  const bool encrypted = context_.encryption != nullptr;
+  const TrunkPool::Key key{.node = *address_,
+                           .source_address = options.bind_source_addr,
+                           .encrypted = encrypted,
+                           .for_reads = context_.for_reads,
+                           .stays = encrypted || client.is_encrypted(),
+                           .slot = client.id % options.trunks};
+  client.channel_request = context_.trunks.request(key, connector_options(), [this, &client, began](auto channel) {
+    client.channel_request.reset();
+    channel && *channel == nullptr ? connect_socket(client, began) : connect_ended(client, std::move(channel), began);
+  });
+}
+
+net::Connector::Options Upstream::connector_options() const {
+  return {.address = *address_,
+          .source_address = context_.options.bind_source_addr,
+          .timeout = kConnectTimeout,
+          .keepalive_seconds = LinkSilence::kKeepaliveSeconds,
+          .encryption = context_.encryption};
+}
+
+void Upstream::connect_socket(Client& client, Instant began) {
+  client.connector = net::Connector::start(context_.io, connector_options(), [this, &client, began](auto transport) {
     client.connector.reset();
-    if (transport) room_.connected(context_.clock.now() - began);
-    if (transport && client.core.state() == State::held) {
-      client.connected(std::move(*transport), context_.options, context_.passwords.of_clients(), context_.clock.now());
-    }
-    if (client.core.state() == State::held) {
-      attempt_failed(client, transport ? "the event loop has no room for the socket" : transport.error().text);
-    }
-    context_.owner.connect_ended(client);
-  };
-  client.connector = net::Connector::start(context_.io,
-                                           {.address = *address_,
-                                            .source_address = context_.options.bind_source_addr,
-                                            .timeout = kConnectTimeout,
-                                            .keepalive_seconds = LinkSilence::kKeepaliveSeconds,
-                                            .encryption = context_.encryption},
-                                           done);
+    if (!transport) context_.trunks.forget_refusal(*address_);
+    connect_ended(client, std::move(transport), began);
+  });
+}
+
+void Upstream::connect_ended(Client& client, Result<std::unique_ptr<net::Transport>> transport, Instant began) {
+  if (transport) room_.connected(context_.clock.now() - began);
+  if (transport && client.core.state() == State::held) {
+    client.connected(std::move(*transport), context_.options, context_.passwords.of_clients(), context_.clock.now());
+  }
+  if (client.core.state() == State::held) {
+    attempt_failed(client, transport ? "the event loop has no room for the socket" : transport.error().text);
+  }
+  context_.owner.connect_ended(client);
 }
 
 void Upstream::attempt_succeeded(Client& client) {

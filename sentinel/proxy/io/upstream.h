@@ -14,6 +14,7 @@
 #include "sentinel/proxy/io/primary_watch.h"
 #include "sentinel/proxy/io/proxy_passwords.h"
 #include "sentinel/proxy/io/route.h"
+#include "sentinel/proxy/io/trunk_pool.h"
 
 namespace holdfast::sentinel::proxy {
 
@@ -36,6 +37,7 @@ class Upstream final : public Route {
     const ProxyOptions& options;
     const ProxyPasswords& passwords;
     net::Encryption* encryption;
+    TrunkPool& trunks;
     Owner& owner;
     bool for_reads = false;
   };
@@ -43,6 +45,7 @@ class Upstream final : public Route {
   explicit Upstream(const Context& context);
 
   void set_address(const Endpoint& address);  // clients wait until there is one
+  void distrust_trunks();                     // Later links get new ones.
   void keep_watching();                       // call it regularly
 
   void enter(Client& client) override {
@@ -61,7 +64,10 @@ class Upstream final : public Route {
   void describe(Fields& field);  // see server_takeover.cc
 
  private:
+  net::Connector::Options connector_options() const;
   void connect(Client& client);
+  void connect_socket(Client& client, Instant began);
+  void connect_ended(Client& client, Result<std::unique_ptr<net::Transport>> transport, Instant began);
   void end_attempt(Client& client, WaitingRoom::Outcome outcome);
 
   const Context context_;

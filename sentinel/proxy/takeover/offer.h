@@ -1,4 +1,4 @@
-// The first message of a takeover, which carries the listening sockets.
+// The first message of a takeover, which carries the listening sockets, and the reply to it.
 #pragma once
 
 #include <cstdint>
@@ -32,6 +32,12 @@ struct Offer {
     field("primary_serves", primary_serves);
     field.require("supervision", supervision <= Supervision::pid_file);
   }
+};
+
+struct Abilities {
+  std::string trunk_version;  // empty if the new process cannot take trunks over
+
+  void describe(Fields& field) { field("trunk_version", trunk_version); }
 };
 
 }  // namespace holdfast::sentinel::proxy

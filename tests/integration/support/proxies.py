@@ -1,6 +1,7 @@
 """Starts holdfast-sentinel --proxy in front of a group, and has the stand-ins that its tests need."""
 
 import contextlib
+import os
 import re
 import selectors
 import socket
@@ -16,6 +17,8 @@ def start_proxy(space, group, conf="", name="proxy", port=None, password=None, w
     lines = f"port 0\ntls-port {port}\n{space.certificates.conf()}" if space.certificates else f"port {port}\n"
     lines += f"http-port {http_port}\nproxy-group {group.name}\n"
     lines += "".join(f"proxy-sentinel 127.0.0.1 {sentinel.port}\n" for sentinel in group.sentinels)
+    if (trunks := os.environ.get("HOLDFAST_PROXY_TRUNKS")) and program is None:
+        lines += f"proxy-trunks {trunks}\n"
     path = folder / f"{name}.conf"
     path.write_text(lines + conf)
     proxy = Server(name, [program or space.binary("sentinel", HOLDFAST), path, "--proxy"], folder, port, password, **popen)

@@ -8,7 +8,11 @@ namespace holdfast::simulation::proxy {
 namespace {
 
 Settings settings_of(uint64_t seed, Mistake mistake = Mistake::none) {
-  return {.strict = seed % 2 == 0, .rough = seed % 4 >= 2, .deferred = seed % 3 == 0, .mistake = mistake};
+  return {.strict = seed % 2 == 0,
+          .rough = seed % 4 >= 2,
+          .deferred = seed % 3 == 0,
+          .trunks = seed % 5 < 3,
+          .mistake = mistake};
 }
 
 Outcome run_seed(uint64_t seed, bool traced) { return run_world(seed, settings_of(seed), traced); }

@@ -16,6 +16,7 @@ void World::take_over() {
   if (const auto valid = fields.result(); !valid) return fail("a saved client was refused: {}", valid.error().text);
   if (restored != client.core) return fail("a member of ProxiedClient is missing from saved_state.cc");
   client.core = std::move(restored);
+  if (client.connection != nullptr && client.connection->trunk != nullptr) client.connection->trunk->take_over();
 }
 
 // The Drain does not recognize the model's blocking command, so every drained client withdraws its requests.

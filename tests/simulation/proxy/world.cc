@@ -77,18 +77,31 @@ void World::proxy_step() {
     client.connection = &connections.emplace_back();
     client.connection->client = number_of(client);
     client.connection->node = named_;
+    if (settings.trunks) open_channel(*client.connection);
     core.greet({.origin = "client", .hold_time = kHoldTime}, now());
-  } else if (!connection->down.empty() && core.takes_output() && chance(0.7)) {
-    core.take_output(take_piece(connection->down), now());
-  } else if (!connection->node_open || connection->node != named_) {
+  } else if (!connection->proxy_input().empty() && core.takes_output() && chance(0.7)) {
+    core.take_output(take_piece(connection->proxy_input()), now());
+  } else if (connection->seems_closed() || connection->node != named_) {
     leave(client, connection->node != named_);
   } else {
-    connection->up += core.to_node().view();
+    connection->proxy_output() += core.to_node().view();
     core.to_node().take(core.to_node().size());
   }
   if (client.drain) client.drain->advance(core, false, now());
   core.check_hold_time(kHoldTime, now());
   follow_state(client);
+}
+
+void World::open_channel(Connection& connection) {
+  ModelTrunk*& trunk = current_trunks_[connection.node];
+  if (trunk == nullptr || trunk->is_cut()) trunk = &trunks_.emplace_back(*this);
+  trunk->open(connection);
+}
+
+void World::carry_trunks() {
+  for (ModelTrunk& trunk : trunks_) {
+    if (chance(0.7)) trunk.carry();
+  }
 }
 
 void World::leave(Client& client, bool switched) {
@@ -269,6 +282,10 @@ void World::run_out_of_memory() {
 void World::cut_link() {
   Client& client = any_client();
   if (client.connection == nullptr) return;
+  if (client.connection->trunk != nullptr && chance(0.5)) {
+    note("the trunk of client {} is cut", number_of(client));
+    return client.connection->trunk->cut();
+  }
   note("the link of client {} is cut", number_of(client));
   leave(client, false);
 }
@@ -363,6 +380,7 @@ Outcome World::run() {
     double left = 0;
     for (const Step& step : steps) left += step.weight;
     run_for(Millis(1));
+    carry_trunks();
     for (const Step& step : steps) {
       if (step.weight > 0 && chance(std::min(1.0, step.weight / left))) return (this->*step.run)();
       left -= step.weight;

@@ -1,6 +1,6 @@
 // Three nodes, two pipelining clients behind a proxy, and a client that writes and publishes directly.
 //
-// ProxiedClient, NodeEnd, ReceiptTable, RecentMessages and judge_resume() are the shipped code, and exchange real bytes in
+// ProxiedClient, NodeEnd, TrunkEnd, ReceiptTable, RecentMessages and judge_resume() are the shipped code, and exchange real bytes in
 // pieces of any size. The dataset and replication are a model. Strict mode is modelled by its guarantee: a successor has
 // everything that was committed, and a replaced primary commits nothing more.
 //
@@ -36,6 +36,7 @@
 #include "sentinel/proxy/core/drain.h"
 #include "sentinel/proxy/core/proxied_client.h"
 #include "tests/simulation/kit/simulation.h"
+#include "tests/simulation/proxy/model_trunk.h"
 
 namespace holdfast::simulation::proxy {
 
@@ -72,6 +73,7 @@ struct Settings {
   bool strict = false;
   bool rough = false;
   bool deferred = false;  // proxy-receipts no
+  bool trunks = false;
   Mistake mistake = Mistake::none;
 };
 
@@ -147,6 +149,14 @@ struct Connection {
   ModelNode* node = nullptr;
   std::string up, down;
   bool proxy_open = true, node_open = true;
+
+  // At the proxy. On a trunk, `up` and `down` are the node's side of the channel.
+  std::string& proxy_output() { return trunk == nullptr ? up : to_trunk; }
+  std::string& proxy_input() { return trunk == nullptr ? down : from_trunk; }
+  bool seems_closed() const { return trunk == nullptr ? !node_open : channel_reset; }
+  ModelTrunk* trunk = nullptr;
+  std::string to_trunk, from_trunk;
+  bool channel_reset = false;
 
   // At the node.
   std::optional<link::NodeEnd> end;
@@ -267,6 +277,8 @@ class World final : public Simulation {
 
   void write_program(Client& client);
   void proxy_step();
+  void open_channel(Connection& connection);
+  void carry_trunks();
   void follow_state(Client& client);
   void read_replies(Client& client);
   void check(Client& client, const Reply& reply);
@@ -306,6 +318,8 @@ class World final : public Simulation {
   std::deque<ModelNode> nodes_;
   ModelNode *leader_, *named_;  // the newest primary, and the one that the proxy has heard of
   std::vector<Client> clients_;
+  std::deque<ModelTrunk> trunks_;
+  std::map<const ModelNode*, ModelTrunk*> current_trunks_;
   std::vector<Entry> committed_;
   std::set<RunId> crashed_;  // replication IDs that ended without a handover
   std::string deliveries_;   // on their way to the primary
