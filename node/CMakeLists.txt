@@ -27,8 +27,10 @@ holdfast_library(node/cluster/routing DEPENDS node/cluster/core)
 holdfast_library(node/keyspace DEPENDS common/base common/memory common/time node/types node/cluster/slots)
 holdfast_library(node/eviction DEPENDS common/base common/time node/keyspace)
 holdfast_library(node/collections DEPENDS common/base common/memory node/types node/keyspace)
+holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
 # proxy/ is pure: what a node remembers for the clients of proxies. links/, further down, serves them.
-holdfast_library(node/proxy DEPENDS common/memory common/time common/quorum common/link)
+holdfast_library(node/proxy DEPENDS common/base common/memory common/time common/quorum common/link node/keyspace
+                 node/transactions)
 # sites/ is pure: merging and membership for active-active replication. Its subdirectories connect it to the engine.
 holdfast_library(node/sites DEPENDS common/base common/time common/log common/link)
 
@@ -65,7 +67,6 @@ holdfast_library(node/cluster DEPENDS node/cluster/slots node/cluster/wire node/
                  node/cluster/role)
 
 holdfast_unit(node_engine)
-holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
 holdfast_library(node/tracking DEPENDS common/base common/time common/command common/session common/server
                  node/cluster/slots node/keyspace)
 holdfast_library(node/metrics DEPENDS common/base common/time common/config common/metrics common/http node/cluster/core

@@ -31,6 +31,7 @@ bool KeptFrames::has_room(size_t bytes, bool write_waits) const {
   if (kept <= kAlwaysKept) return true;
   if (credit_ == 0 || bytes >= kMaxFrame) return false;
   if (bytes > open_saved_ + kMaxLiteral || kept > saved_ + kNarrowWindow) return false;
+  if (saved_ > kMaxReproduced && reads_.size() >= kManyReads) return false;
   const size_t needed = kept + kMaxFrameHead, capacity = frames_.capacity();
   const size_t grown = needed <= capacity ? capacity : std::max(needed + kSpareBytes, 2 * capacity);
   return budget_->used - charged_ + grown + read_memory_ <= budget_->limit;

@@ -33,6 +33,9 @@ class KeptFrames {
   static constexpr size_t kMaxFrame = 1024 * 1024;  // a larger one is never recorded
   // If a frame without writes has more bytes that no Read covers, a round trip costs less than replicating them.
   static constexpr size_t kMaxLiteral = 8 * 1024;
+  // The same holds if every node would have to reproduce this many reads and bytes for one write, as on a connection that
+  // an application's threads share. A few large reads are exempt, so that GET and EXPIRE can alternate without a wait.
+  static constexpr size_t kManyReads = 4, kMaxReproduced = 256 * 1024;
   static constexpr size_t kAlwaysKept = 256, kSmallBuffer = 1024;
 
   explicit KeptFrames(std::shared_ptr<FrameBudget> budget) : budget_(std::move(budget)) {}

@@ -59,6 +59,7 @@ class NodeEnd {
   void each_second();
 
   // --- The open frame, whose payload is in the caller's buffer.
+  uint64_t open_frame() const { return closed_ + 1; }  // its number, if it has notes or a payload
   void note(const Note& note) { put_note(notes_, note); }
   void keep_secret() { secret_ = true; }  // it is never recorded
   void set_pinned(bool pinned) { pinned_ = pinned; }

@@ -18,7 +18,7 @@ namespace holdfast::link {
 
 // A reply that a read-only request may produce again.
 struct Read {
-  static constexpr size_t kMinBytes = 256;  // smaller replies are cheaper to record
+  static constexpr size_t kMinBytes = 128;  // smaller replies are cheaper to record
 
   size_t at = 0, bytes = 0;  // where it lies; pushes may follow the reply within this range
   std::string request;       // in the form that Reproduce takes

@@ -78,6 +78,10 @@ bool ProxyLinks::apply_record(Call& call) {
       if (call.origin == Origin::primary) events_.apply_option(record->body);
       logged = false;
       break;
+    case Kind::watches:
+      if (call.origin == Origin::primary) watches_.mirror().apply(record->body);
+      logged = false;
+      break;
     case Kind::snapshot:
       if (call.origin == Origin::log) load(call.args[1]);
       break;
@@ -165,6 +169,7 @@ std::shared_ptr<const std::string> ProxyLinks::snapshot() const {
 void ProxyLinks::load(std::string_view text) {
   subscribers_.data_replaced();
   mode_.data_replaced();
+  watches_.mirror().clear();
   const auto record = StreamRecord::parse(text);
   link::Reader reader(record ? record->body : std::string_view());
   if (!receipts_.load(reader.string(), age_clock())) return;

@@ -93,8 +93,9 @@ LinkedClient::Traits LinkedClient::traits_of(const command::CommandInfo* command
   traits.secret = exec
                       ? secret_transaction_
                       : spec.has(kAdmin) || (spec.secrets.first != 0 && !migrates) || command->name.starts_with("acl|");
-  traits.scripts = spec.has(kAdmin) ? sets_replicated_option(*command, args)
-                                    : (spec.categories & kScripting) != 0 && !spec.has(kAllowBusy);
+  traits.scripts = spec.has(kAdmin)       ? sets_replicated_option(*command, args)
+                   : spec.has(kAllowBusy) ? spec.name == "watch"
+                                          : (spec.categories & kScripting) != 0;
   // A replica drops a whole transaction if it does not know one of its commands.
   const bool simple = traits.writes && (spec.keys.first != 0 || spec.has(kPubsub)) && !traits.scripts && !migrates;
   traits.joins = simple && !traits.queued && !spec.has(kRecent);
@@ -134,7 +135,7 @@ inline bool LinkedClient::is_quarantined(std::span<const std::string_view> args)
 
 bool LinkedClient::waits_for_script(std::span<const std::string_view> args) {
   const auto* command = node_.look_up(args);
-  return command != nullptr && !runs_while_busy(*command, true) &&
+  return command != nullptr && (request_.scripts || !runs_while_busy(*command, true)) &&
          links_.held().holds_for_script(session(), std::max(hold_time_, end().busy_patience()));
 }
 
@@ -173,7 +174,7 @@ server::Link::Next LinkedClient::before_read_only_request(std::span<const std::s
 
 server::Link::Next LinkedClient::replay_note(std::span<const std::string_view> args) {
   if (args.size() == 2 && args[1] == kWatched) {
-    ClientState::of(session()).transaction.make_stale();
+    ClientState::of(session()).transaction.make_stale();  // unless restore_watched_keys() knows better
     watches_ = true;
     note(server::LinkNotes::kWatch, args);
   } else if (args.size() == 3 && args[1] == link::kClientIdNote) {
@@ -266,11 +267,7 @@ void LinkedClient::after_request() {
   if (request_.has_state) {
     has_quit_ = session().closing && !session().leaving;
     note_state();
-    const bool watches = transaction() != nullptr && (transaction()->watched_keys() > 0 || transaction()->stale());
-    static constexpr std::string_view kWords[] = {kNoteCommand, kWatched};
-    if (std::exchange(watches_, watches) != watches) {
-      note(server::LinkNotes::kWatch, watches ? std::span(kWords) : std::span<const std::string_view>());
-    }
+    if (transaction() != nullptr) note_watched_keys(*transaction());
   }
   links_.receipts().request_ended(request_.joins && payload_bytes() < link::KeptFrames::kMaxLiteral / 2);
 }
@@ -382,8 +379,31 @@ void LinkedClient::note_event_classes() {
   note(kEventsKey, classes != 0 ? std::span(words) : std::span<const std::string_view>());
 }
 
+void LinkedClient::note_watched_keys(const Transaction& transaction) {
+  const size_t keys = transaction.watched_keys(), mirrored = std::exchange(mirrored_keys_, keys);
+  if (keys > mirrored && !read_only())
+    unreplicated_watch_ |= !links_.watches().add(id(), end().next_request(), transaction, mirrored);
+  const bool watches = keys > 0 || transaction.stale();
+  if (std::exchange(watches_, watches) == watches) return;
+  static constexpr std::string_view kWords[] = {kNoteCommand, kWatched};
+  note(server::LinkNotes::kWatch, watches ? std::span(kWords) : std::span<const std::string_view>());
+  if (watches) return;
+  unreplicated_watch_ = false;
+  links_.watches().mirror().ended(id(), end().open_frame());
+}
+
+// The proxy has received the welcome, so it never claims the former link again.
+void LinkedClient::restore_watched_keys() {
+  WatchMirror& mirror = links_.watches().mirror();
+  mirror.release(former_link_);
+  if (!watches_) return mirror.release(id());
+  Transaction& transaction = ClientState::of(session()).transaction;
+  mirror.restore(id(), end().next_request(), node_.watches(), transaction);
+  mirrored_keys_ = transaction.watched_keys();
+}
+
 bool LinkedClient::pinned() const {
-  if (Link::pinned() || (transaction() != nullptr && transaction()->refused())) return true;
+  if (Link::pinned() || (transaction() != nullptr && (transaction()->refused() || unreplicated_watch_))) return true;
   if (subscriptions_ == 0) return false;
   return (event_classes_ != 0 && read_only()) || links_.subscribers().has_unplaced_messages() ||
          session().channels.contains(std::string(kInvalidations));
@@ -393,6 +413,7 @@ void LinkedClient::restored(int64_t offset) {
   server::Session& client = session();
   if (client.authenticated && !read_only()) links_.client_returned(client.subscribed(), former_link_);
   note_event_classes();
+  restore_watched_keys();
   node_.note_write(client);  // WAIT counts the replicas that have everything so far
   if (client.tracking != nullptr && client.protocol() == 3) {
     client.reply().push(2);

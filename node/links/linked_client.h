@@ -53,7 +53,7 @@ class LinkedClient final : public server::Link {
     bool joins = false;     // it may share a transaction with the writes before and after it
     bool secret = false;    // its reply must not reach other nodes or files
     bool once = false;      // it must not be executed if it may have been before
-    bool scripts = false;   // it may share a script, or an option, with the replicas
+    bool scripts = false;   // it may share a script, an option or watched keys with the replicas
     bool has_state = true;  // it may change the state of the connection
     bool quick = false;     // it takes constant time
   };
@@ -85,6 +85,8 @@ class LinkedClient final : public server::Link {
   bool run_ordinary(std::span<const std::string_view> args, size_t number);
   bool run_after_failover(std::span<const std::string_view> args, size_t number);
   Next replay_note(std::span<const std::string_view> args);
+  void note_watched_keys(const Transaction& transaction);
+  void restore_watched_keys();
   bool log_in_with_any(std::span<const std::string_view> passwords);                   // as the default user
   void note_read(std::span<const std::string_view> args, size_t begin, bool in_exec);  // its reply ends the payload
   void record_reads_before(std::span<const std::string_view> write);
@@ -106,6 +108,8 @@ class LinkedClient final : public server::Link {
   link::LinkId former_link_ = 0;           // that this one has resumed
   bool has_quit_ = false;                  // a request has closed the connection
   bool watches_ = false;                   // as noted
+  bool unreplicated_watch_ = false;        // a successor might restore other keys than the client is watching
+  size_t mirrored_keys_ = 0;               // of those that it is watching
   bool unsealed_ = false, wrote_ = false;
   uint32_t event_classes_ = 0;  // as noted
   size_t subscriptions_ = 0;

@@ -10,6 +10,7 @@
 #include "common/log/log.h"
 #include "common/server/connection.h"
 #include "node/engine/admission.h"
+#include "node/engine/commit_gate.h"
 #include "node/engine/debug_switches.h"
 #include "node/engine/execution_unit.h"
 #include "node/engine/node.h"
@@ -97,8 +98,9 @@ void ProxyLinks::open(Call& call, bool resume) {
     ExecutionUnit::confirm_primary(node_);
     call.reply_dependence = UINT64_MAX;
   }
-  server::Link::open(add_link(call, *greeting, resume ? std::optional(resumption->offset) : std::nullopt),
-                     mode_.welcomed_history());
+  auto client = add_link(call, *greeting, resume ? std::optional(resumption->offset) : std::nullopt);
+  if (resume && !resumption->was_ahead) watches_.inherit(client->id(), greeting->claim->link);
+  server::Link::open(std::move(client), mode_.welcomed_history());
 }
 
 // Reads are safe to repeat, so a resume needs no proof of what was executed.
@@ -207,6 +209,7 @@ void ProxyLinks::remove(link::LinkId link) {
   const auto found = links_.find(link);
   if (found == links_.end()) return;
   if (found->second->must_not_resume()) remember_ended(link);
+  watches_.mirror().link_closed(link);
   links_.erase(found);
   stream_.set_needed(!links_.empty());
 }
@@ -227,6 +230,7 @@ void ProxyLinks::history_changed() {
   if (std::exchange(history_, stream_.id()) != stream_.id()) {
     announced_ = false;
     events_.primary_changed();
+    watches_.mirror().primary_changed(stream_.id2(), node_.commit_gate().waits_for(CommitGate::Requirement::voters));
     drop_all();
   }
   receipts_.limit_to(stream_.offset(), age_clock());
@@ -249,6 +253,12 @@ void ProxyLinks::end_turn() {
   if (!std::exchange(paused_, paused) && paused) subscribers_.send_heartbeats();
   subscribers_.end_turn();
   events_.end_turn();
+  if (watches_.end_turn(paused)) {
+    // A replica that misses the withdrawal still trusts the handover, but not for a client that has seen a later offset.
+    for (const auto& [id, client] : links_) {
+      if (watches_.mirror().has(id)) client->send_heartbeat();
+    }
+  }
   held_.end_turn();
   if (announced_) announce_subscribers();
 }
@@ -268,6 +278,7 @@ void ProxyLinks::tick() {
   flow_.update_table_room();
   mode_.tick();
   subscribers_.tick();
+  watches_.tick();
   for (; !ended_order_.empty() && now - ended_order_.front().first > ReceiptTable::kLifetime;
        ended_order_.pop_front()) {
     ended_.erase(ended_order_.front().second);
@@ -282,6 +293,7 @@ void ProxyLinks::tick() {
 void ProxyLinks::replica_synced() {
   subscribers_.send_heartbeats();
   events_.replica_synced();
+  watches_.replica_synced();
   announced_subscribers_.reset();
   node_.server().request_turn_end();
 }
@@ -289,12 +301,14 @@ void ProxyLinks::replica_synced() {
 void ProxyLinks::prepare_handover() {
   if (!in_use_) return;
   mode_.hand_over(false);
+  watches_.hand_over();
   subscribers_.send_heartbeats();
 }
 
 void ProxyLinks::prepare_shutdown() {
   if (!in_use_) return;
   mode_.hand_over(true);
+  watches_.hand_over();
   subscribers_.begin_quiet_period();
 }
 
@@ -310,6 +324,7 @@ void ProxyLinks::take_deliveries(std::string_view deliveries) {
   held_input_.enforce_limit();
   link::for_each_delivery(deliveries, [this](const link::Delivery& delivery) {
     flow_.take_delivery(delivery);
+    watches_.mirror().take_delivery(delivery);
     if (const auto found = links_.find(delivery.link); found != links_.end())
       found->second->take_delivery(delivery.frames);
   });
@@ -361,6 +376,7 @@ void ProxyLinks::limit_memory(uint64_t receipt_bytes, uint64_t max_memory) {
   held_input_.limit_memory(flow_.frame_budget()->limit);
   subscribers_.messages().limit_memory(share);
   node_.server().limit_channel_windows(std::min(share, kMaxWindowGrowth));
+  watches_.mirror().limit_memory(share);
 }
 
 LinkControl::Memory ProxyLinks::memory() const {
@@ -369,7 +385,7 @@ LinkControl::Memory ProxyLinks::memory() const {
   constexpr size_t kLinkBytes = sizeof(LinkedClient) + 384, kEndedBytes = 48;
   return {.own = receipts_.memory_bytes() + flow_.memory_bytes() + subscribers_.messages().memory_bytes() +
                  snapshot_copies_.memory_bytes() + held_input_.memory_bytes() + links_.size() * kLinkBytes +
-                 ended_.size() * kEndedBytes,
+                 ended_.size() * kEndedBytes + watches_.mirror().memory_bytes(),
           .backlog = has_replicated_ ? 0 : node_.replication().memory().backlog()};
 }
 

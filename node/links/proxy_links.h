@@ -1,5 +1,5 @@
 // Opens and resumes the links of proxies, and coordinates the parts that keep what their clients need to continue here
-// after a failover: receipts, messages and scripts. See docs/internals/proxy.md. Executor thread only.
+// after a failover: receipts, messages, scripts and watched keys. See docs/internals/proxy.md. Executor thread only.
 #pragma once
 
 #include <deque>
@@ -13,6 +13,7 @@
 #include "node/links/held_input.h"
 #include "node/links/held_requests.h"
 #include "node/links/keyspace_events.h"
+#include "node/links/link_watches.h"
 #include "node/links/receipt_flow.h"
 #include "node/links/receipt_mode.h"
 #include "node/links/subscribers.h"
@@ -93,6 +94,7 @@ class ProxyLinks final : public LinkControl {
   ReceiptFlow& receipts() { return flow_; }
   Subscribers& subscribers() { return subscribers_; }
   KeyspaceEvents& events() { return events_; }
+  LinkWatches& watches() { return watches_; }
   void remove(link::LinkId link);
   void remember_ended(link::LinkId link);
 
@@ -144,6 +146,7 @@ class ProxyLinks final : public LinkControl {
   ReceiptFlow flow_{*this, node_, stream_, receipts_, mode_};
   Subscribers subscribers_{*this, node_, stream_};
   KeyspaceEvents events_{*this, node_, stream_};
+  LinkWatches watches_{*this, node_, stream_};
   // Receipts and messages do not age while a replica hears nothing from its primary, however long the outage lasts.
   int64_t seen_offset_ = 0;
   Instant moved_at_, ticked_at_;

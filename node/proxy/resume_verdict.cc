@@ -28,16 +28,16 @@ std::expected<Resumption, link::Refusal> judge_resume(const link::Claim& claim, 
   if (claim.written > shared) return std::unexpected(Refusal::write_lost);
   // A write without a receipt here could run again, and also return from another site.
   if (claim.in_flight && !has_sent_writes) return std::unexpected(Refusal::receipt_gone);
-  const int64_t seen = std::min(claim.offset, shared);
+  const Resumption without_frames{{}, std::min(claim.offset, shared), claim.offset > shared};
   const ReceiptTable::Entry* entry = receipts.find(claim.link);
   if (entry == nullptr) {
     if (claim.in_flight && claim.offset < receipts.horizon()) return std::unexpected(Refusal::receipt_gone);
-    return Resumption{{}, seen};
+    return without_frames;
   }
-  if (entry->last <= claim.frames) return Resumption{{}, seen};
+  if (entry->last <= claim.frames) return without_frames;
   const std::string_view frames = link::frames_after(entry->frames, claim.frames);
   if (link::first_number(frames, 0) != claim.frames + 1) return std::unexpected(Refusal::receipt_gone);
-  return Resumption{frames, entry->offset};
+  return Resumption{frames, entry->offset, without_frames.was_ahead};
 }
 
 }  // namespace holdfast::node

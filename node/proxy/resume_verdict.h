@@ -14,6 +14,8 @@ namespace holdfast::node {
 struct Resumption {
   std::string_view frames;  // that the proxy lacks; valid until the table changes
   int64_t offset = 0;       // the client has seen this primary's stream up to here
+  // The client got a frame from beyond the shared history, so it may have watched or read what this primary never had.
+  bool was_ahead = false;
 };
 
 // Returns an earlier replication ID with the last offset up to which the data continues it. The returned ID is zero if the

@@ -22,6 +22,7 @@ struct StreamRecord {
     quiet = 'Q',           // see QuietPeriod
     notification = 'N',    // a keyspace notification, which the AOF does not get
     event_classes = 'C',   // the value of notify-keyspace-events, which the AOF does not get
+    watches = 'V',         // see WatchMirror; the AOF does not get it
     snapshot = 'S',        // the receipt table and the scripts, in a snapshot
     site_state = 'T',      // see node/sites/state_record.h
     list_positions = 'P',  // see node/sites/lists/list_positions.h

@@ -1,6 +1,7 @@
 #include "node/transactions/watch_table.h"
 
 #include <algorithm>
+#include <ranges>
 
 namespace holdfast::node {
 namespace {
@@ -15,16 +16,27 @@ size_t watched_bytes(std::string_view key) { return 2 * key.size() + 160; }
 }  // namespace
 
 void WatchTable::watch(Transaction& transaction, int db, std::string_view key) {
+  watch(transaction, {db, key, past_expiry(observed(), observed().find_raw(db, key))});
+}
+
+void WatchTable::watch(Transaction& transaction, const Watch& watch) {
+  const auto [db, key, expired] = watch;
   auto found = watched_.find(Place(db, key));
   if (found == watched_.end()) found = watched_.insert(std::make_unique<WatchedKey>(db, std::string(key))).first;
   WatchedKey& watched = **found;
   const auto mine = [&](const WatchedKey::Watcher& watcher) { return watcher.transaction == &transaction; };
   if (std::ranges::any_of(watched.watchers, mine)) return;
-  watched.watchers.push_back({&transaction, past_expiry(observed(), observed().find_raw(db, key))});
+  watched.watchers.push_back({&transaction, expired});
   if (transaction.watched_.empty()) ++watchers_;
   transaction.watched_.push_back(&watched);
   transaction.watched_bytes_ += watched_bytes(key);
   watch_keys(true);
+}
+
+WatchTable::Watch WatchTable::watch_at(const Transaction& transaction, size_t index) {
+  const WatchedKey& key = *transaction.watched_[index];
+  const auto newest_first = std::views::reverse(key.watchers);
+  return {key.db, key.name, std::ranges::find(newest_first, &transaction, &WatchedKey::Watcher::transaction)->expired};
 }
 
 void WatchTable::let_go(Transaction& transaction) {

@@ -38,6 +38,15 @@ class WatchTable final : public KeyspaceObserver {
   void watch(Transaction& transaction, int db, std::string_view key);
   void unwatch(Transaction& transaction);
 
+  // One key of a transaction, in the form in which another table or node can take it over.
+  struct Watch {
+    int db;
+    std::string_view key;
+    bool expired;  // the key had already expired at WATCH
+  };
+  static Watch watch_at(const Transaction& transaction, size_t index);  // in the order of WATCH
+  void watch(Transaction& transaction, const Watch& watch);
+
   // Returns whether a key that was alive at WATCH has expired since, but has not been deleted yet.
   static bool expired_since_watch(const Transaction& transaction, const Keyspace& keys);
 

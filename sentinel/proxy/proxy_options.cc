@@ -99,6 +99,9 @@ void add_proxy_rows(config::Registry& registry, ProxyOptions& options) {
                    "Connections to each node that the clients share; 0 gives each client its own.");
   registry.boolean("proxy-share-port", options.share_port, kFlags,
                    "Let several proxies listen on the same port, for more cores or an upgrade.");
+  registry.boolean(
+      "proxy-disconnect-tracking", options.disconnect_tracking, kFlags,
+      "Disconnect clients that use CLIENT TRACKING in a failover, instead of telling them to flush their caches.");
   registry.integer("proxy-read-port", options.read_port, 0, 65535, kFlags,
                    "TCP port for read-only clients, which replicas serve; 0 disables it.");
   registry.integer("proxy-read-tls-port", options.read_tls_port, 0, 65535, kFlags,

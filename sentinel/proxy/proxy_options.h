@@ -33,6 +33,7 @@ struct ProxyOptions : config::ServerOptions {
   uint64_t max_memory = uint64_t{1} << 30;
   uint32_t trunks = 1;
   bool share_port = false;
+  bool disconnect_tracking = false;
   uint16_t read_port = 0, read_tls_port = 0;
   Millis read_max_lag{5000};
   std::string availability_zone;

@@ -182,7 +182,7 @@ def test_a_login_that_the_successor_rejects_disconnects(site, login, change):
     site.expect_disconnect(client, "state")
 
 
-def test_a_watch_makes_the_next_transaction_fail(site):
+def test_a_watch_makes_the_next_transaction_fail_after_a_crash_in_plain_mode(site):
     client = site.client("WATCH n")
     site.crash()
     assert [client(command) for command in ("MULTI", "INCR n", "EXEC", "MULTI", "INCR n", "EXEC")] == [
@@ -236,6 +236,14 @@ def test_a_caching_client_is_told_to_drop_everything(site):
     assert client.read() == ["invalidate", None]
     assert client("GET k") is None and site.direct("SET k v") == "OK"
     assert client.read() == ["invalidate", ["k"]]
+
+
+def test_an_option_disconnects_a_caching_client_instead(make_site: Callable[..., Site]) -> None:
+    site = make_site(proxy_conf="proxy-disconnect-tracking yes\n")
+    caching, former = site.client("HELLO 3", "CLIENT TRACKING ON"), site.client("CLIENT TRACKING ON", "CLIENT TRACKING OFF")
+    site.crash()
+    site.expect_disconnect(caching, "pinned")
+    assert former("PING") == "PONG"
 
 
 def test_state_with_a_gap_disconnects(site):

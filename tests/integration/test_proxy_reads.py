@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import threading
+from collections.abc import Callable
 
 import pytest
 from certificates import Certificates
@@ -66,6 +67,24 @@ def test_large_replies_stay_out_of_the_stream_and_the_aof(make_site):
         before = sizes()
         run(site.client(), PIPELINED_WRITE + pipeline)
         assert all(new - old < 1500 for old, new in zip(before, sizes())), pipeline
+
+
+def test_a_shared_connection_does_not_copy_small_values_into_the_stream(make_site: Callable[..., Site]) -> None:
+    site, value = make_site(), "v" * 200
+    client = site.client(["SET", "small", value])
+    run(client, PIPELINED_WRITE)
+    before = site.primary.info("replication")["master_repl_offset"]
+    assert run(client, ["GET small"] * 19 + ["INCR hits"]) == [value] * 19 + [1]
+    assert site.primary.info("replication")["master_repl_offset"] - before < 1000
+
+
+def test_a_write_after_many_large_reads_waits_instead_of_having_them_reproduced(make_site: Callable[..., Site]) -> None:
+    site = make_site()
+    client = site.client(DATA[0])
+    run(client, PIPELINED_WRITE)
+    before = site.primary.info("replication")["master_repl_offset"]
+    assert run(client, ["GET text"] * 19 + ["INCR hits"]) == [VALUE] * 19 + [1]
+    assert site.primary.info("replication")["master_repl_offset"] - before < 400
 
 
 @pytest.mark.parametrize("successor, protocol", [("replica", 2), ("replica", 3), ("aof", 2), ("journal", 3), ("full-sync", 2)])

@@ -20,6 +20,7 @@ using link::Frame;
 constexpr size_t kBacklog = 128 * 1024;  // the proxy stops reading what it cannot pass on beyond this
 constexpr size_t kMaxAnswer = 4096;      // to the greeting
 constexpr size_t kNoteOverhead = 128;
+constexpr std::string_view kTrackingNote = "j";  // its key in common/server/link_notes.cc
 // A client may send its requests and leave at once. They are passed on unless it may have left because of the wait.
 constexpr Seconds kShortWait{1};
 constexpr Millis kOverdue{250};  // a client that leaves sooner did not mean to wait for its reply
@@ -60,6 +61,8 @@ size_t ProxiedClient::buffered_bytes() const {
 bool ProxiedClient::is_subscriber() const {
   return std::ranges::any_of(notes_, [](const auto& note) { return note.first.starts_with('s'); });
 }
+
+bool ProxiedClient::is_pinned() const { return pinned_ || (pins_tracking_ && notes_.contains(kTrackingNote)); }
 
 // --- The client.
 
@@ -201,7 +204,7 @@ void ProxiedClient::link_lost(bool switched, Instant now) {
   if (state_ == State::ended) return;
   if (state_ == State::relayed) return end(switched ? std::optional(Disconnect::relayed) : std::nullopt);
   if (state_ == State::linked) {
-    if (pinned_) return end(Disconnect::pinned);
+    if (is_pinned()) return end(Disconnect::pinned);
     if (is_streaming()) return end(Disconnect::memory);
     // A primary that drops the client again and again must not hold it for ever.
     if (caught_up_) held_since_ = now;
@@ -382,7 +385,7 @@ bool ProxiedClient::take_welcome(const Frame& frame, Instant now) {
   if (old->frames > 0) former_delivery_ = {old->link, old->frames};
   reported_frames_ = 0;
   const bool repeats = !read_only_ && old->history != welcome->history && !blame_.primary_replaced(answered_, sent_);
-  if (pinned_ || repeats) return end(pinned_ ? Disconnect::pinned : Disconnect::repeated), true;
+  if (is_pinned() || repeats) return end(is_pinned() ? Disconnect::pinned : Disconnect::repeated), true;
   replayed_notes_.append(blame_.notes(answered_));
   blamed_ = !replayed_notes_.empty();
   if (link::is_client_id(tag_) && tag_ != client_id_) replayed_notes_.append(link::client_id_note(client_id_));

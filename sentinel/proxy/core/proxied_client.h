@@ -69,6 +69,8 @@ class ProxiedClient {
   void end_input(Instant now);  // it sends no more, but may still read
   bool input_ended() const { return input_ended_; }
   ByteQueue& to_client() { return to_client_; }
+  // While it uses CLIENT TRACKING, the loss of its link disconnects it. A new process decides this from its own options.
+  void pin_while_tracking() { pins_tracking_ = true; }
 
   // --- The primary.
   void greet(const Greeting& greeting, Instant now);  // a connection has been made
@@ -128,7 +130,7 @@ class ProxiedClient {
   // --- Draining, and passing the client to another process.
   bool awaits_prompt_reply() const;  // its first unanswered request is complete, and is not a blocking command
   bool has_input_in_flight() const { return sent_ > answered_; }
-  bool survives_link_loss() const { return state_ != State::relayed && !pinned_ && !is_streaming(); }
+  bool survives_link_loss() const { return state_ != State::relayed && !is_pinned() && !is_streaming(); }
   Instant active_at() const { return waiting_since_; }
   // Begins with a request, outside a transaction. It is empty if that request is streamed.
   std::string_view kept_input() const { return input_from(keep_); }
@@ -151,6 +153,7 @@ class ProxiedClient {
   bool has_long_input() const { return state_ == State::linked && sent_ - answered_ >= link::Delivery::kLongInput; }
   uint64_t input_begin() const { return received_ - input_.size(); }
   bool is_site_link() const;
+  bool is_pinned() const;
   std::string_view input_from(uint64_t position) const;
   void drop_input_before(uint64_t position);
   void begin_relay();
@@ -162,6 +165,7 @@ class ProxiedClient {
   std::optional<Disconnect> disconnect_;
   bool read_only_ = false;
   bool may_relay_ = true;
+  bool pins_tracking_ = false;
   bool accepted_ = false;   // the primary has answered the greeting, and frames follow
   bool raw_ = false;        // the frames have ended, and the rest is for the client
   bool site_link_ = false;  // The client is another site's primary, which expects to dial again.

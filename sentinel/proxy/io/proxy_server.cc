@@ -91,6 +91,7 @@ void ProxyServer::add_client(std::unique_ptr<net::Transport> transport, bool rea
   Client::Owner& owner = *this;
   Client& client = *(clients_[id] = std::make_unique<Client>(io_, owner, id, std::move(transport), now_));
   if (read_only) client.core.make_read_only();
+  if (options_.disconnect_tracking) client.core.pin_while_tracking();
   serve_soon(client);
 }
 

@@ -333,6 +333,7 @@ Result<> ProxyServer::receive_client(Channel& channel, const PassedTrunks& trunk
   Client& client = *(clients_[id] = std::make_unique<Client>(io_, owner, id, transport(0), now_));
   if (auto restored = client.restore(message->body, std::move(link), now_); !restored) return restored;
   client.core.use_passwords(passwords_.of_clients());
+  if (options_.disconnect_tracking) client.core.pin_while_tracking();
   if (client.core.read_only()) {
     reads_.describe_client(fields, client);
     if (auto valid = fields.result(); !valid) return valid;

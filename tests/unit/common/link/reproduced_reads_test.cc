@@ -82,6 +82,26 @@ TEST_F(ReproducedReads, AWriteWaitsAfterALargeReplyThatCannotBeReproduced) {
   EXPECT_FALSE(end_.may_write(0));
 }
 
+TEST_F(ReproducedReads, AWriteWaitsRatherThanHaveManyLargeReadsReproduced) {
+  pipeline_a_write(end_);
+  const size_t reads = KeptFrames::kMaxReproduced / first_.size() + 1;
+  ASSERT_GE(reads, KeptFrames::kManyReads);
+  for (size_t i = 0; i < reads; ++i) {
+    EXPECT_TRUE(end_.may_write(0));
+    read(end_, first_);
+  }
+  EXPECT_FALSE(end_.may_write(0));
+  acknowledge(reads);
+  EXPECT_TRUE(end_.may_write(0));
+  EXPECT_FALSE(write(first_)) << "the receipt has no read to reproduce";
+}
+
+TEST_F(ReproducedReads, AWriteDoesNotWaitAfterAFewVeryLargeReads) {
+  pipeline_a_write(end_);
+  for (size_t i = 1; i < KeptFrames::kManyReads; ++i) read(end_, std::string(KeptFrames::kMaxReproduced, 'v'));
+  EXPECT_TRUE(end_.may_write(0));
+}
+
 TEST_F(ReproducedReads, APipelineWaitsOnceAndThenOnlyForItsWindow) {
   read(end_, value_);
   EXPECT_EQ(budget_->used, 0);

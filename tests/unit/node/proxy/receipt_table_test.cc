@@ -55,6 +55,14 @@ TEST_F(Receipts, NoInputIsResentIfItsWritesMayReturnFromAnotherSite) {
   EXPECT_EQ(judge_resume(claim, {kNew, 1000}, {kOld, 500}, table, false).error(), Refusal::receipt_gone);
 }
 
+TEST_F(Receipts, AClientWasAheadIfItsLastFrameLiesBeyondTheSharedHistory) {
+  const auto was_ahead = [&](int64_t offset) {
+    return judge_resume({.link = 1, .history = kOld, .offset = offset}, {kNew, 1000}, {kOld, 500}, table)->was_ahead;
+  };
+  EXPECT_FALSE(was_ahead(500));
+  EXPECT_TRUE(was_ahead(501));
+}
+
 TEST_F(Receipts, AGapRefusesOnlyThoseWhoLackItsFrames) {
   apply(1, 0, 1, 1, 10);
   apply(1, 0, 3, 2, 20);  // without frames

@@ -49,6 +49,24 @@ TEST_F(Proxied, ARelayPassesOnWhatCameBeforeIt) {
   EXPECT_EQ(client.to_node().view(), "PING\r\n");
 }
 
+TEST_F(Proxied, AnOptionDisconnectsAClientOnlyWhileItUsesTracking) {
+  const auto note_tracking = [&](uint64_t frame, std::string_view command) {
+    std::string notes;
+    link::put_note(notes, {"j", command});
+    receive({.number = frame, .notes = notes});
+  };
+  link(false);
+  note_tracking(1, "CLIENT TRACKING ON\r\n");
+  EXPECT_TRUE(client.survives_link_loss());
+  client.pin_while_tracking();
+  EXPECT_FALSE(client.survives_link_loss());
+  note_tracking(2, "");
+  EXPECT_TRUE(client.survives_link_loss());
+  note_tracking(3, "CLIENT TRACKING ON\r\n");
+  client.link_lost(true, now);
+  EXPECT_EQ(client.disconnect(), Disconnect::pinned);
+}
+
 TEST_F(Proxied, ARelayDoesNotGetARemoteClientPastProtectedMode) {
   answer("-ERR unknown command 'PROXY'\r\n", false);
   EXPECT_EQ(client.state(), State::ended);
