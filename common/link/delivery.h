@@ -6,14 +6,23 @@
 #include <string_view>
 
 #include "common/link/encoding.h"
+#include "common/time/clock.h"
 
 namespace holdfast::link {
+
+// The proxy keeps a client for this long while its node is unreachable, which is about as long as Linux retransmits.
+inline constexpr Seconds kLongestPartition{15 * 60};
+// Nodes keep what that client needs to resume for a little longer, because the proxy does not notice a partition immediately.
+inline constexpr Seconds kResumableFor = kLongestPartition + Seconds(60);
 
 struct Delivery {
   // A node may stop reading a link that has this much unanswered input. Deliveries then acknowledge that link's frames.
   static constexpr uint64_t kLongInput = 8 * 1024;
   static constexpr size_t kBytes = 2 * sizeof(uint64_t);
   static constexpr size_t kMaxInChunk = 256;
+  // In place of a number of frames: the link's client is gone, so the node closes the link. Version 0.5.0 only deletes the
+  // receipt.
+  static constexpr uint64_t kAbandoned = UINT64_MAX;
 
   uint64_t link = 0;
   uint64_t frames = 0;  // the number of the last frame that the proxy has received

@@ -58,6 +58,7 @@ Result<> NodeEnd::begin_chunk(std::string_view bytes) {
     return fail("a chunk is out of order");
   }
   if (head->acknowledged > closed_) return fail("a chunk acknowledges a frame that was not sent");
+  unheard_seconds_ = 0;
   chunk_kind_ = head->kind;
   chunk_left_ = head->body_bytes;
   input_ended_ |= head->kind == ChunkHead::Kind::last;
@@ -136,8 +137,10 @@ void NodeEnd::take_delivery(uint64_t frames) {
   if (awaited_ && frames > acknowledged_ && frames <= closed_) acknowledge(frames);
 }
 
-void NodeEnd::each_second() {
+// Counting calls instead of measuring time keeps a stall of this node from looking like the proxy's silence.
+void NodeEnd::each_second(bool blocked) {
   if (awaited_ && seconds_without_delivery_ < kMaxSecondsWithoutDelivery) ++seconds_without_delivery_;
+  if (blocked && !is_silent()) asks_ |= ++unheard_seconds_ == kProbeAfterSeconds;
 }
 
 // --- Frames.
@@ -146,7 +149,7 @@ bool NodeEnd::may_write(size_t payload_bytes) {
   // New messages may keep the frames from ever being all acknowledged, so a write waits only once.
   if (awaited_) return wait_is_over() ? (awaited_.reset(), true) : false;
   if (payload_bytes > 0 || closed_ > acknowledged_) kept_.expect_writes();
-  if (kept_.last_dropped() <= acknowledged_ && needs_payload(payload_bytes, false)) return true;
+  if (kept_.last_dropped() <= acknowledged_ && needs_payload(payload_bytes, false) && !is_silent()) return true;
   awaited_ = closed_ + (payload_bytes > 0 || has_progress() ? 1 : 0);
   if (wait_is_over()) return awaited_.reset(), true;
   asks_ = true;

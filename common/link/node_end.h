@@ -55,8 +55,12 @@ class NodeEnd {
   // --- Acknowledgements that overtake the input.
   // Returns whether the rest of the input may stay in the socket while a request waits.
   bool may_pause_input() const;
-  void take_delivery(uint64_t frames);  // for this link, from the proxy's own link
-  void each_second();
+  void take_delivery(uint64_t frames);     // for this link, from the proxy's own link
+  void each_second(bool blocked = false);  // `blocked`: a command of the client is waiting, as BLPOP does
+
+  // --- Silence. A blocked client sends nothing, so the node asks its proxy for an acknowledgement from time to time.
+  // Returns whether the proxy has left that request unanswered. An element that is popped for this link may never arrive.
+  bool is_silent() const { return unheard_seconds_ >= kSilentAfterSeconds; }
 
   // --- The open frame, whose payload is in the caller's buffer.
   uint64_t open_frame() const { return closed_ + 1; }  // its number, if it has notes or a payload
@@ -90,6 +94,8 @@ class NodeEnd {
   void free_memory();  // for an idle link
 
  private:
+  static constexpr uint8_t kProbeAfterSeconds = 2, kSilentAfterSeconds = 4;
+
   // The client's input begins at 0, so the notes that come before it after a resume may lie below 0.
   int64_t position() const { return static_cast<int64_t>(setup_.keep + executed_ - setup_.note_bytes); }
   bool is_rejected(size_t bytes, bool quick) const;
@@ -125,6 +131,7 @@ class NodeEnd {
   uint64_t closed_ = 0, acknowledged_ = 0;  // numbers of frames
   std::optional<uint64_t> awaited_;         // a write waits for the acknowledgement of this frame
   uint8_t seconds_without_delivery_ = 0;    // counted while a write waits
+  uint8_t unheard_seconds_ = 0;             // since the last chunk, counted while the client is blocked
   KeptFrames kept_;
 };
 

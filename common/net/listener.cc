@@ -72,6 +72,11 @@ uint64_t inode_at(const std::string& path) {  // 0 if there is no such file
   return ::stat(path.c_str(), &status) == 0 ? status.st_ino : 0;
 }
 
+void set_address_reuse(int fd, bool reuse) {
+  const int on = reuse ? 1 : 0;
+  (void)::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+}
+
 std::unexpected<Error> close_and_fail(int fd, const std::string& what) {
   const int code = errno;
   ::close(fd);
@@ -92,7 +97,7 @@ Result<std::unique_ptr<Listener>> Listener::tcp(boost::asio::io_context& io, con
   const std::string what = fmt::format("{}:{}", address, port);
   if (fd < 0) return fail_errno(errno, what);
   const int on = 1;
-  (void)::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  set_address_reuse(fd, true);
   if (shared) (void)::setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
   if (where->storage.ss_family == AF_INET6) (void)::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
   if (!bound && ::bind(fd, reinterpret_cast<const sockaddr*>(&where->storage), where->size) != 0) {
@@ -171,7 +176,24 @@ uint16_t Listener::port() const {
   return 0;
 }
 
+// With SO_REUSEADDR, another process could bind the port while this socket does not listen.
+void Listener::pause() {
+  if (!path_.empty()) return;
+  paused_ = true;
+  if (::shutdown(fd(), SHUT_RD) == 0) set_address_reuse(fd(), false);
+}
+
+Result<> Listener::resume(int backlog) {
+  if (!paused_) return {};
+  set_address_reuse(fd(), true);
+  if (::listen(fd(), backlog) != 0) return fail_errno(errno, "listen");
+  paused_ = false;
+  if (!waits_) wait();
+  return {};
+}
+
 void Listener::wait() {
+  waits_ = true;
   descriptor_.async_wait(boost::asio::posix::descriptor_base::wait_read, [this](boost::system::error_code error) {
     if (error == boost::asio::error::operation_aborted) return;  // `this` is gone
     accept_all();
@@ -188,6 +210,11 @@ void Listener::accept_all() {
     }
     if (errno == EINTR || errno == ECONNABORTED) continue;
     if (errno == EAGAIN) break;
+    if (errno == EINVAL) {  // The socket does not listen.
+      paused_ = true;
+      waits_ = false;
+      return;
+    }
     if (std::exchange(failing_, errno) != errno) {  // probably out of descriptors, which may last: log it once
       log::warning("Error accepting a client connection: {}. Retrying", std::strerror(failing_));
     }

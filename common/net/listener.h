@@ -44,6 +44,10 @@ class Listener {
 
   void accept_all();      // accepts the connections that are waiting now, as before the listener is closed
   uint16_t port() const;  // the port that it is bound to
+  // Makes the kernel refuse connections, but keeps the port. It has no effect on a unix socket, which could not listen again.
+  void pause();
+  // Listens again if this process, or another one that shares the socket, has paused it.
+  Result<> resume(int backlog);
   int fd() { return descriptor_.native_handle(); }
   void set_removes_file(bool removes) { removes_file_ = removes; }  // for a socket that passes between processes
 
@@ -58,6 +62,8 @@ class Listener {
   const std::string path_;
   const uint64_t inode_;  // of that file
   bool removes_file_ = true;
+  bool paused_ = false;
+  bool waits_ = false;  // for a connection, or for the next retry
   const OnAccept on_accept_;
 };
 

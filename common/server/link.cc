@@ -67,8 +67,15 @@ void Link::input_read() {
     log::verbose("Closing the proxy link id={} addr={}, because {}.", connection_.id, connection_.remote_, problem_);
     return connection_.close_now();
   }
+  follow_silence();
   if (end_.wait_is_over() && connection_.held_) return connection_.resume();
   if (!connection_.listed.to_resume) connection_.finish_batch();
+}
+
+void Link::follow_silence() {
+  if (silent_ == end_.is_silent()) return;
+  silent_ = !silent_;
+  silence_changed();
 }
 
 void Link::take_delivery(uint64_t frames) {
@@ -230,11 +237,16 @@ void Link::pass_gate() {
 }
 
 void Link::tend(Nanos idle) {
-  end_.each_second();
+  // A server with few clients tends each of them several times a second, which must not shorten the proxy's time to respond.
+  const Instant now = connection_.server_.now();
+  const bool second_passed = now >= next_second_;
+  if (second_passed) next_second_ = std::max(next_second_, now - Millis(500)) + Seconds(1);
+  end_.each_second(second_passed && awaits_answer_ && !read_only() && !raw_);
+  follow_silence();
   if (connection_.held_ && !connection_.closing) connection_.socket_.read_again();  // Its input may have been paused.
   if (idle > kIdleLink) end_.free_memory();
-  if (connection_.server_.now() - last_frame_ < kHeartbeat || connection_.output_bytes() > 0) return;
-  send_heartbeat();
+  const bool heartbeat = now - last_frame_ >= kHeartbeat && connection_.output_bytes() == 0;
+  if (heartbeat || (awaits_answer_ && end_.has_news())) send_heartbeat();
 }
 
 // A closing connection drops messages, so its offset must not pass them.

@@ -58,6 +58,7 @@ class Link : public SessionLink {
 
   // --- SessionLink.
   std::string_view origin() const override { return origin_; }
+  bool is_silent() const override { return silent_; }
   void logged_in(std::string_view user, std::string_view password) override;
   void logged_out() override;
   void subscription_changed(std::string_view command, std::string_view name, bool subscribed) override;
@@ -86,6 +87,7 @@ class Link : public SessionLink {
   virtual void after_batch() = 0;
   virtual void input_held() = 0;  // more input is being buffered behind a request that waits
   virtual bool held_input_is_full() const = 0;
+  virtual void silence_changed() = 0;  // of is_silent()
   // The client's state is restored after a resume, and it has seen the replication stream up to this offset.
   virtual void restored(int64_t offset) = 0;
   virtual bool in_transaction() const = 0;
@@ -108,6 +110,7 @@ class Link : public SessionLink {
  private:
   void finish_replay();
   void record_answer();
+  void follow_silence();
   void depend_on_gate();
   void pass_gate();
   void drop_payload();
@@ -123,9 +126,9 @@ class Link : public SessionLink {
   std::optional<int64_t> resumed_from_;  // until the state is restored
   LinkNotes notes_;
   uint64_t dependence_ = 0;  // the offset of the gate that the open frame waits for
-  Instant last_frame_;
+  Instant last_frame_, next_second_;
   bool awaits_answer_ = false;
-  bool heartbeat_due_ = false;
+  bool heartbeat_due_ = false, silent_ = false;
   bool lost_ = false, end_told_ = false, raw_ = false;
   std::string problem_;  // with the input
 };

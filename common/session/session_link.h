@@ -11,6 +11,7 @@ class SessionLink {
 
   virtual std::string_view origin() const = 0;   // the client's address, as the proxy reports it
   bool read_only() const { return read_only_; }  // it comes from the read port; no command changes that
+  virtual bool is_silent() const = 0;            // its proxy has stopped responding while the client was blocked
 
   // Report the parts of the connection's state that cannot be read from the session afterwards, or only at great cost.
   virtual void logged_in(std::string_view user, std::string_view password) = 0;

@@ -14,9 +14,7 @@ bool BlockedClients::Queue::has_groups() const {
   return line != takers.end() && line->first.first == ValueType::stream;
 }
 
-void BlockedClients::add(uint64_t client, Waiter waiter) {
-  remove(client);
-  waiter.ticket = next_ticket_++;
+void BlockedClients::join_lines(uint64_t client, const Waiter& waiter) {
   for (const auto& [key, need] : waiter.wishes) {
     Queue& queue = keys_[key];
     if (!need.reads) {
@@ -26,16 +24,10 @@ void BlockedClients::add(uint64_t client, Waiter waiter) {
       queue.readers.emplace(std::pair(need.after, waiter.ticket), client);
     }
   }
-  if (waiter.deadline != Instant::max()) deadlines_.emplace(waiter.deadline, client);
-  if (waiter.claim_idle) ++claimers_;
-  waiters_.emplace(client, std::move(waiter));
   watch_keys(true);
 }
 
-bool BlockedClients::remove(uint64_t client) {
-  const auto found = waiters_.find(client);
-  if (found == waiters_.end()) return false;
-  const Waiter& waiter = found->second;
+void BlockedClients::leave_lines(const Waiter& waiter) {
   for (const auto& [key, need] : waiter.wishes) {
     const auto found_key = keys_.find(key);
     if (found_key == keys_.end()) continue;  // named twice
@@ -51,11 +43,39 @@ bool BlockedClients::remove(uint64_t client) {
     }
     if (queue.empty()) keys_.erase(found_key);
   }
+  if (keys_.empty()) watch_keys(false);
+}
+
+void BlockedClients::add(uint64_t client, Waiter waiter) {
+  remove(client);
+  waiter.ticket = next_ticket_++;
+  join_lines(client, waiter);
+  if (waiter.deadline != Instant::max()) deadlines_.emplace(waiter.deadline, client);
+  if (waiter.claim_idle) ++claimers_;
+  waiters_.emplace(client, std::move(waiter));
+}
+
+bool BlockedClients::remove(uint64_t client) {
+  const auto found = waiters_.find(client);
+  if (found == waiters_.end()) return false;
+  const Waiter& waiter = found->second;
+  leave_lines(waiter);
   deadlines_.erase({waiter.deadline, client});
   unschedule(client, found->second);
   if (waiter.claim_idle) --claimers_;
   waiters_.erase(found);
-  if (keys_.empty()) watch_keys(false);
+  return true;
+}
+
+void BlockedClients::set_aside(uint64_t client) {
+  const auto found = waiters_.find(client);
+  if (found != waiters_.end() && !std::exchange(found->second.aside, true)) leave_lines(found->second);
+}
+
+bool BlockedClients::reinstate(uint64_t client) {
+  const auto found = waiters_.find(client);
+  if (found == waiters_.end() || !std::exchange(found->second.aside, false)) return false;
+  join_lines(client, found->second);
   return true;
 }
 

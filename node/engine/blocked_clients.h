@@ -56,6 +56,7 @@ class BlockedClients final : public KeyspaceObserver {
     // CLAIM: it also takes entries of its groups that have been pending for so long.
     std::optional<Millis> claim_idle{};
     std::string_view timeout_error{};  // a literal; if it is empty, a timeout is answered with a null
+    bool aside = false;
   };
 
   bool empty() const { return waiters_.empty(); }
@@ -69,6 +70,10 @@ class BlockedClients final : public KeyspaceObserver {
   void add(uint64_t client, Waiter waiter);
   // Returns false if the client does not wait.
   bool remove(uint64_t client);
+  // Takes a client out of its lines, so that it is passed over at no cost. Its timeout still applies.
+  void set_aside(uint64_t client);
+  // Returns it to its former places. Returns false if it was not set aside.
+  bool reinstate(uint64_t client);
 
   // Records a key that has changed, come or gone, if a client waits for it.
   void touched(int db, std::string_view key) override;
@@ -118,6 +123,8 @@ class BlockedClients final : public KeyspaceObserver {
     bool has_groups() const;
   };
 
+  void join_lines(uint64_t client, const Waiter& waiter);
+  void leave_lines(const Waiter& waiter);
   void unschedule(uint64_t client, Waiter& waiter);
 
   std::map<uint64_t, Waiter> waiters_;  // by client

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/session/session_link.h"
 #include "node/collections/stream_object.h"
 #include "node/engine/admission.h"
 #include "node/engine/execution_unit.h"
@@ -124,7 +125,10 @@ void Blocking::try_again(uint64_t client, std::string_view key) {
   CommandTable::Entry* command = node_.look_up(args);
   if (command == nullptr) return end_wait(*session, "ERR command not available");  // renamed since
   // An element for a client that has left would be lost, so the next client gets it, or this one once that is ruled out.
-  if (command->spec->has(command::kWrite) && session->may_have_left()) return run_again_in(client, kDepartureCheck);
+  if (command->spec->has(command::kWrite)) {
+    if (session->link != nullptr && session->link->is_silent()) return clients_.set_aside(client);
+    if (session->may_have_left()) return run_again_in(client, kDepartureCheck);
+  }
   node_.server().refresh_now();
   const Request request(*session, args, *command, Origin::client);
   const auto attempt = [&] {
@@ -139,6 +143,10 @@ void Blocking::try_again(uint64_t client, std::string_view key) {
 server::Session* Blocking::waiting_session(uint64_t client) const {
   const auto found = sessions_.find(client);
   return found == sessions_.end() || found->second->closing ? nullptr : found->second;
+}
+
+void Blocking::reinstate(uint64_t client) {
+  if (clients_.reinstate(client)) run_again_in(client, Millis(0));
 }
 
 void Blocking::forget(uint64_t client) {

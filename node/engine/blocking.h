@@ -58,6 +58,8 @@ class Blocking {
   void end_all();
   // Ends the waits for keys that are no longer served here, in cluster mode, with the error that says so.
   void end_redirected();
+  // Serves a client again that was passed over because its proxy was silent.
+  void reinstate(uint64_t client);
   // Forgets a client that has gone.
   void forget(uint64_t client);
   size_t waiting_clients() const { return clients_.size(); }

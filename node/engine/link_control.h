@@ -74,7 +74,7 @@ class LinkControl {
   virtual Memory memory() const = 0;
 
   struct Facts {
-    size_t links = 0, watchers = 0;
+    size_t links = 0, silent_links = 0, watchers = 0;
     size_t receipts = 0;
     uint64_t receipt_bytes = 0, message_bytes = 0;
     Seconds horizon_age{0};

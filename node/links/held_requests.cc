@@ -33,11 +33,11 @@ bool HeldRequests::holds(server::Session& session, bool writes, bool scripts, Mi
   const WriteStatus status = node_.admission().write_status();
   const uint8_t obstacles = obstacles_of(status);
   if (obstacles == 0) return false;
-  const Instant now = node_.server().now();
   bool waits = scripts && (obstacles & kStreamPaused) != 0;
   if ((obstacles & kLacksReplicas) != 0) {
-    if (!refusing_since_) refusing_since_ = now;
-    waits = (writes || status.has(Obstacle::too_few_voters)) && now - *refusing_since_ < hold_time;
+    observe(status);
+    waits =
+        (writes || status.has(Obstacle::too_few_voters)) && !shortage_.has_outlasted(hold_time, node_.server().now());
   }
   if (!waits) return false;
   held_.push_back(session.id);
@@ -61,9 +61,14 @@ void HeldRequests::release(bool all) {
   }
 }
 
+void HeldRequests::observe(const WriteStatus& status) {
+  const bool leads = !node_.is_replica() && !status.has(Obstacle::loading, Obstacle::recovering, Obstacle::fenced);
+  const bool lacks_replicas = (obstacles_of(status) & kLacksReplicas) != 0 || status.has(Obstacle::partitioned);
+  shortage_.observe(lacks_replicas, leads, node_.server().now());
+}
+
 void HeldRequests::tick() {
-  if (refusing_since_ && (obstacles_of(node_.admission().write_status()) & kLacksReplicas) == 0)
-    refusing_since_.reset();
+  observe(node_.admission().write_status());
   const std::vector<uint64_t> behind_script = node_.running_script() != nullptr ? held_ : std::vector<uint64_t>();
   release(true);
   // The event loop runs no resumed client until the script has ended, so these would never get their BUSY.

@@ -2,11 +2,11 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <vector>
 
 #include "common/session/session.h"
 #include "common/time/clock.h"
+#include "node/proxy/replica_shortage.h"
 #include "node/replication/write_status.h"
 
 namespace holdfast::node {
@@ -23,6 +23,7 @@ class HeldRequests {
   bool holds(server::Session& session, bool writes, bool scripts, Millis hold_time);
   bool holds_for_script(server::Session& session, Millis hold_time);  // the same, instead of BUSY
   void hold(server::Session& session);                                // until the next tick at the latest
+  const ReplicaShortage& shortage() const { return shortage_; }
 
   void release_all() { release(true); }
   void end_turn() {
@@ -31,12 +32,13 @@ class HeldRequests {
   void tick();
 
  private:
+  void observe(const WriteStatus& status);
   void release(bool all);
 
   Node& node_;
   std::vector<uint64_t> held_;  // client IDs
   uint8_t held_for_ = 0;
-  std::optional<Instant> refusing_since_;
+  ReplicaShortage shortage_;
 };
 
 }  // namespace holdfast::node

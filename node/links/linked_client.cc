@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "common/handlers/permissions.h"
 #include "common/link/client_id.h"
+#include "node/engine/blocking.h"
 #include "node/engine/client_state.h"
 #include "node/engine/evictor.h"
 #include "node/engine/node.h"
@@ -64,6 +65,11 @@ LinkedClient::~LinkedClient() {
 void LinkedClient::make_read_only(std::unique_ptr<ReadOnlyLink> reading) {
   read_only_ = true;
   reading_ = std::move(reading);
+}
+
+void LinkedClient::abandon() {
+  has_quit_ = true;
+  session().drop();
 }
 
 const Transaction* LinkedClient::transaction() const {
@@ -167,7 +173,7 @@ server::Link::Next LinkedClient::before_read_only_request(std::span<const std::s
   request_ = {.queued = request_.queued, .secret = true, .has_state = request_.has_state, .quick = request_.quick};
   links_.receipts().seal();
   if (node_.in_transaction() && waits_for_script(args)) return Next::wait;
-  if (!reading_->must_wait(session(), args, hold_time_)) return Next::execute;
+  if (!reading_->must_wait(session(), args, hold_time_, links_.held().shortage())) return Next::execute;
   links_.held().hold(session());
   return Next::wait;
 }
@@ -280,6 +286,11 @@ void LinkedClient::after_batch() {
 void LinkedClient::input_held() { links_.held_input().count(session()); }
 
 bool LinkedClient::held_input_is_full() const { return links_.held_input().is_full(); }
+
+void LinkedClient::silence_changed() {
+  links_.count_silent(is_silent());
+  if (!is_silent()) node_.blocking().reinstate(session().id);
+}
 
 Millis LinkedClient::blocks(Millis timeout, std::span<const std::string> run_as) {
   if (!run_as.empty()) {

@@ -26,6 +26,7 @@ class LinkedClient final : public server::Link {
 
   void make_read_only(std::unique_ptr<ReadOnlyLink> reading);  // before the link is opened
   void set_former_link(link::LinkId link) { former_link_ = link; }
+  void abandon();  // closes the link, whose client will not return
   Millis blocks(Millis timeout, std::span<const std::string> run_as);
   // Runs `work` so that its effects enter the envelope and get a receipt of this link.
   template <class Work>
@@ -69,6 +70,7 @@ class LinkedClient final : public server::Link {
   void after_batch() override;
   void input_held() override;
   bool held_input_is_full() const override;
+  void silence_changed() override;
   void restored(int64_t offset) override;
   bool in_transaction() const override;
   bool pinned() const override;

@@ -210,6 +210,7 @@ void ProxyLinks::remove(link::LinkId link) {
   if (found == links_.end()) return;
   if (found->second->must_not_resume()) remember_ended(link);
   watches_.mirror().link_closed(link);
+  if (found->second->is_silent()) count_silent(false);
   links_.erase(found);
   stream_.set_needed(!links_.empty());
 }
@@ -279,8 +280,7 @@ void ProxyLinks::tick() {
   mode_.tick();
   subscribers_.tick();
   watches_.tick();
-  for (; !ended_order_.empty() && now - ended_order_.front().first > ReceiptTable::kLifetime;
-       ended_order_.pop_front()) {
+  for (; !ended_order_.empty() && now - ended_order_.front().first > link::kResumableFor; ended_order_.pop_front()) {
     ended_.erase(ended_order_.front().second);
   }
   held_input_.tick();
@@ -325,8 +325,10 @@ void ProxyLinks::take_deliveries(std::string_view deliveries) {
   link::for_each_delivery(deliveries, [this](const link::Delivery& delivery) {
     flow_.take_delivery(delivery);
     watches_.mirror().take_delivery(delivery);
-    if (const auto found = links_.find(delivery.link); found != links_.end())
-      found->second->take_delivery(delivery.frames);
+    const auto found = links_.find(delivery.link);
+    if (found == links_.end()) return;
+    LinkedClient& client = *found->second;
+    delivery.frames == link::Delivery::kAbandoned ? client.abandon() : client.take_delivery(delivery.frames);
   });
 }
 
@@ -391,6 +393,7 @@ LinkControl::Memory ProxyLinks::memory() const {
 
 LinkControl::Facts ProxyLinks::facts() const {
   return {.links = links_.size(),
+          .silent_links = silent_links_,
           .watchers = hooks_.count_watchers(),
           .receipts = receipts_.size(),
           .receipt_bytes = receipts_.memory_bytes(),

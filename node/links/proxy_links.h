@@ -89,6 +89,7 @@ class ProxyLinks final : public LinkControl {
   bool holds_for_clients(server::Session& session, ReturningClients::Sees sees);
   void client_returned(bool subscriber, link::LinkId former_link);
   void subscriber_lost(link::LinkId link) { returning_.subscriber_lost(link); }
+  void count_silent(bool silent) { silent ? ++silent_links_ : --silent_links_; }
   RunningRequest& running() { return running_; }
   bool may_abridge() const { return !hooks_.replica_needs_replies(); }
   ReceiptFlow& receipts() { return flow_; }
@@ -131,6 +132,7 @@ class ProxyLinks final : public LinkControl {
   std::optional<uint64_t> announced_subscribers_;  // empty if a replica may not know the count
 
   std::unordered_map<link::LinkId, LinkedClient*> links_;
+  size_t silent_links_ = 0;
   std::unordered_set<link::LinkId> ended_;  // links whose clients this node has disconnected
   std::deque<std::pair<Instant, link::LinkId>> ended_order_;
 

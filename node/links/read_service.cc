@@ -56,12 +56,13 @@ ReadOnlyLink::ReadOnlyLink(Node& node, const ReplicationLog& stream, const std::
   }
 }
 
-bool ReadOnlyLink::must_wait(server::Session& session, std::span<const std::string_view> args, Millis hold_time) {
+bool ReadOnlyLink::must_wait(server::Session& session, std::span<const std::string_view> args, Millis hold_time,
+                             const ReplicaShortage& shortage) {
   constexpr Seconds kCatchUp{1};
   const Instant now = node_.server().now();
   // Otherwise the client's reads would go back in time, and it would get some messages again.
   if (seen_ > stream_.offset() && now - opened_ < kCatchUp && node_.role_control().link_up()) return true;
-  if (serves_reads(node_, stream_) && !is_unconfirmed(session, args)) {
+  if (serves_reads(node_, stream_) && (!is_unconfirmed(session, args) || shortage.has_outlasted(hold_time, now))) {
     refusing_since_.reset();
     return false;
   }

@@ -11,6 +11,7 @@
 #include "common/link/wire.h"
 #include "common/session/session.h"
 #include "common/time/clock.h"
+#include "node/proxy/replica_shortage.h"
 #include "node/replication/replication_log.h"
 
 namespace holdfast::node {
@@ -27,7 +28,8 @@ class ReadOnlyLink {
 
   // Returns the offset up to which a resumed client has seen this node's stream, unless it comes from an unknown history.
   const std::optional<int64_t>& seen() const { return seen_; }
-  bool must_wait(server::Session& session, std::span<const std::string_view> args, Millis hold_time);
+  bool must_wait(server::Session& session, std::span<const std::string_view> args, Millis hold_time,
+                 const ReplicaShortage& shortage);
 
  private:
   bool is_unconfirmed(server::Session& session, std::span<const std::string_view> args) const;

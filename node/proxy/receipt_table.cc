@@ -95,7 +95,7 @@ void ReceiptTable::make_room() {
 }
 
 void ReceiptTable::expire(Instant now) {
-  while (size() > 0 && now - oldest()->updated > kLifetime) evict_oldest();
+  while (size() > 0 && now - oldest()->updated > (size() > kCrowded ? kLifetimeIfCrowded : kLifetime)) evict_oldest();
 }
 
 void ReceiptTable::limit_memory(uint64_t bytes) {

@@ -16,7 +16,11 @@ namespace holdfast::node {
 
 class ReceiptTable {
  public:
-  static constexpr Seconds kLifetime{60};  // of an entry after its last receipt
+  static constexpr Seconds kLifetime = link::kResumableFor;  // of an entry after its last receipt
+  // A table with more entries than a proxy has clients was filled by an AOF or by a proxy without deliveries. Its surplus
+  // expires sooner, because it would slow pipelines down.
+  static constexpr size_t kCrowded = 16 * 1024;
+  static constexpr Seconds kLifetimeIfCrowded{60};
   static constexpr int64_t kUnknown = INT64_MAX;
 
   struct Entry {

@@ -8,13 +8,14 @@
 #include <string>
 #include <string_view>
 
+#include "common/link/delivery.h"
 #include "common/time/clock.h"
 
 namespace holdfast::node {
 
 class RecentMessages {
  public:
-  static constexpr Seconds kLifetime{60};
+  static constexpr Seconds kLifetime = link::kResumableFor;
   static constexpr size_t kMaxBytes = 8 * 1024 * 1024;
   static constexpr int64_t kUnknown = INT64_MAX;
 

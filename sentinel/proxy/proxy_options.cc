@@ -91,8 +91,9 @@ void add_proxy_rows(config::Registry& registry, ProxyOptions& options) {
   registry.text(
       "masterauth-file", options.masterauth_file, kFlags,
       "The nodes' requirepass-file, with which the proxy resumes clients whose password has since been replaced.");
-  registry.integer("proxy-hold-time", options.hold_time, 1000, 3'600'000, kFlags,
-                   "Milliseconds for which a client waits for a primary before it is disconnected.");
+  registry.integer(
+      "proxy-hold-time", options.hold_time, 1000, 3'600'000, kFlags,
+      "Milliseconds for which clients wait for a primary. After that, new clients are refused until one serves.");
   registry.memory("proxy-max-memory", options.max_memory, 1 << 20, INT64_MAX, kFlags,
                   "Limit for the buffers of all clients. Near it, large requests and replies wait for their turn.");
   registry.integer("proxy-trunks", options.trunks, 0, 16, kFlags,

@@ -104,7 +104,8 @@ def test_clients_wait_for_a_primary_until_the_hold_time_ends(space, single):
         assert linked("PING") == "PONG"
         node.kill()
         with PlainClient(proxy.port) as new:
-            assert new("PING").startswith("MASTERDOWN The proxy could not reach a primary")
+            new.send("PING")
+            assert new.is_closed()
         assert linked.is_closed()
     poll(lambda: get(proxy, "/readyz")[0] == 503, 20, "the proxy is not ready")
     assert get(proxy, "/livez")[0] == 200 and proxy_metrics(proxy)["primary_up"] == 0

@@ -13,7 +13,7 @@ import pytest
 import redis
 from certificates import Certificates
 from harness import HOLDFAST, REDIS, ROOT, Group, free_port, patience, poll
-from proxies import LinkCutter, PlainClient, proxy_metrics, start_proxy, wait_notice, watch
+from proxies import LinkCutter, PlainClient, is_refused, proxy_metrics, start_proxy, wait_notice, watch
 from read_site import NODE_CONF, ReadSite, port_of, wait_states
 from releases import V0_4, with_0_4
 
@@ -181,7 +181,8 @@ def test_reads_continue_while_the_primary_is_down(make_site):
     poll(lambda: not is_ready(site.proxy), 20, "the proxy is cut off with its replica")
     site.replicas[0].kill()
     site.space.node("empty", f"{NODE_CONF}replicaof 127.0.0.1 {site.primary.port}\n", port=site.replicas[0].port)
-    assert site.client()("GET k").startswith("MASTERDOWN") and client.is_closed()
+    assert client.is_closed()
+    poll(lambda: is_refused(site.port), 20, "the read port refuses new clients")
 
 
 # --- What clients notice

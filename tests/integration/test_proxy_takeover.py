@@ -13,7 +13,7 @@ import pytest
 from certificates import Certificates
 from harness import REDIS, Group, Workspace, free_port, patience, poll, redis_cli
 from no_retry_clients import DATABASE, Clients
-from proxies import PlainClient, encode, proxy_metrics, start_proxy
+from proxies import PlainClient, encode, is_refused, proxy_metrics, start_proxy
 from proxy_reloads import PROGRAM, Multiplexer, append_config, reload, short_connections, try_reload, wait_gone
 from proxy_site import PASSWORD, Site
 from releases import V0_4, needs_0_4
@@ -27,11 +27,6 @@ UPGRADES = int(os.environ.get("HOLDFAST_PROXY_UPGRADES", "3"))
 @pytest.fixture
 def site(space: Workspace, request: pytest.FixtureRequest) -> Site:
     return Site(space, request, replicas=0)
-
-
-def is_refused(port: int) -> bool:
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) != 0
 
 
 # --- Clients.

@@ -159,6 +159,7 @@ void clients_section(InfoWriter& out, Node& node) {
   if (node.links() == nullptr) return;
   const LinkControl::Facts links = node.links()->facts();
   out.field("proxy_links", links.links);
+  out.field("proxy_silent_links", links.silent_links);
   out.field("proxy_trunks", node.server().trunk_count());
   out.field("proxy_watchers", links.watchers);
   out.field("proxy_receipts", links.receipts);

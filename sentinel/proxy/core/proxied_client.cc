@@ -25,10 +25,6 @@ constexpr std::string_view kTrackingNote = "j";  // its key in common/server/lin
 constexpr Seconds kShortWait{1};
 constexpr Millis kOverdue{250};  // a client that leaves sooner did not mean to wait for its reply
 
-constexpr std::string_view kNoPrimary =
-    "-MASTERDOWN The proxy could not reach a primary within proxy-hold-time. Nothing was executed.";
-constexpr std::string_view kNoReadNode =
-    "-MASTERDOWN The proxy could not reach a node for reads within proxy-hold-time.";
 constexpr std::string_view kProtected =
     "-DENIED The proxy is running in protected mode, and the primary would take this remote client for a local one. "
     "Set a password on the primary, and then set 'protected-mode no' in the proxy's config file.";
@@ -108,10 +104,10 @@ void ProxiedClient::end(std::optional<Disconnect> reason) {
   note_bytes_ = 0;
 }
 
-void ProxiedClient::check_hold_time(Millis hold_time, Instant now, Instant busy_at) {
-  if ((state_ != State::held && state_ != State::greeting) || now - std::max(held_since_, busy_at) < hold_time) return;
-  if (!claim_) to_client_.append(std::string(read_only_ ? kNoReadNode : kNoPrimary) + "\r\n");
-  end(Disconnect::hold_time);
+// The client gets no error reply. A library would take that for the failure of a command, and would not reconnect.
+void ProxiedClient::check_hold_time(const Outage& outage, Instant now) {
+  const bool waits = state_ == State::held || state_ == State::greeting;
+  if (waits && outage.ends_wait(held_since_, has_been_linked(), now)) end(Disconnect::hold_time);
 }
 
 std::string_view ProxiedClient::input_from(uint64_t position) const {
@@ -435,12 +431,12 @@ bool ProxiedClient::enforce(std::vector<link::Fingerprint> requests) {
 void ProxiedClient::collect_deliveries(std::string& deliveries) {
   if (read_only_) return;  // it has no receipts
   if (former_delivery_.frames > 0) link::put_delivery(deliveries, std::exchange(former_delivery_, {}));
-  if (!claim_ || (claim_->frames == reported_frames_ && !has_long_input())) return;
-  reported_frames_ = claim_->frames;
-  link::put_delivery(deliveries, {claim_->link, claim_->frames});
+  if (!claim_) return;
+  const uint64_t frames = state_ == State::ended ? link::Delivery::kAbandoned : claim_->frames;
+  if (std::exchange(reported_frames_, frames) != frames || has_long_input())
+    link::put_delivery(deliveries, {claim_->link, frames});
 }
 
-// A report that is dropped only leaves its receipts to expire.
 bool ProxiedClient::report_deliveries(std::string_view deliveries) {
   constexpr size_t kFullChunk = link::Delivery::kMaxInChunk * link::Delivery::kBytes;
   if (state_ != State::linked || tag_ == 0 || end_sent_ || to_node_.size() >= kBacklog) return false;

@@ -19,6 +19,7 @@
 #include "sentinel/proxy/core/byte_queue.h"
 #include "sentinel/proxy/core/disconnect.h"
 #include "sentinel/proxy/core/known_passwords.h"
+#include "sentinel/proxy/core/outage.h"
 #include "sentinel/proxy/core/quarantine.h"
 
 namespace holdfast::sentinel::proxy {
@@ -92,14 +93,14 @@ class ProxiedClient {
   // Call it regularly, and before a new link sends anything. Returns whether it has added output for the primary.
   bool enforce(Quarantine& quarantine, Instant now);
 
-  // Ends a client that has waited for too long. Call it regularly. The time until `busy_at`, when the sentinels last
-  // reported the primary as busy, does not count.
-  void check_hold_time(Millis hold_time, Instant now, Instant busy_at = {});
+  // Ends a client that has waited for too long. Call it regularly.
+  void check_hold_time(const Outage& outage, Instant now);
   void end(std::optional<Disconnect> reason);
   void refuse(std::string_view error);  // ends a new client with this line of RESP
 
   // --- Deliveries, which let the nodes delete receipts.
   // Appends those that are new since the last call. After long input it repeats the last one, which the node may depend on.
+  // Once the client has ended, it reports the link as abandoned, because the node may not have noticed its end.
   void collect_deliveries(std::string& deliveries);
   // Returns whether the node has asked for an acknowledgement that it may not read on this link. Ask before to_node().
   bool has_urgent_delivery() const {

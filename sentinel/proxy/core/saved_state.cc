@@ -2,6 +2,7 @@
 // in docs/formats/proxy-takeover.md when you change them.
 #include "sentinel/proxy/core/saved_state.h"
 
+#include "sentinel/proxy/core/outage.h"
 #include "sentinel/proxy/core/primary_locator.h"
 #include "sentinel/proxy/core/proxied_client.h"
 #include "sentinel/proxy/core/replica_chooser.h"
@@ -152,7 +153,18 @@ void PrimaryLocator::Sentinel::describe(Fields& field) {
 }
 
 // The held clients enter the room again.
-void WaitingRoom::describe(Fields& field) { field("down_since", down_since_); }
+void WaitingRoom::describe(Fields& field) {
+  field("down_since", down_since_);
+  field("refused", refused_);
+  field("unreachable", unreachable_);
+}
+
+// The next observation supplies the rest.
+void Outage::describe(Fields& field) {
+  field("since", since_);
+  field("waited_at", waited_at_);
+  field("unreachable_at", unreachable_at_);
+}
 
 // --- The read port.
 

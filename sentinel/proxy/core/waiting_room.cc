@@ -34,8 +34,10 @@ void WaitingRoom::connected(Nanos duration) {
 
 void WaitingRoom::attempt_ended(Outcome outcome, Instant now) {
   --attempts_;
-  if (outcome == Outcome::served) down_since_.reset();
-  if (outcome != Outcome::failed) return;
+  if (outcome == Outcome::abandoned) return;
+  unreachable_ = outcome == Outcome::unreachable;
+  refused_ = outcome == Outcome::refused || (refused_ && outcome != Outcome::served);
+  if (outcome == Outcome::served) return down_since_.reset();
   if (!down_since_) down_since_ = now;
   next_attempt_ = now + kRetryPause;
   allowed_attempts_ = min_attempts_;

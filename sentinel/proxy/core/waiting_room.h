@@ -40,9 +40,11 @@ class WaitingRoom {
   std::optional<ClientId> admit(Instant now);
   void connected(Nanos duration);  // including the handshake
   enum class Outcome : uint8_t {
-    served,     // the primary has answered as a primary
-    failed,     // it is unreachable or does not serve
-    abandoned,  // the attempt says nothing about it
+    served,       // the primary has answered as a primary
+    failed,       // it does not serve, or the connection has broken
+    refused,      // its host has refused the connection, so its process has ended
+    unreachable,  // its host has not responded
+    abandoned,    // the attempt says nothing about it
   };
   void attempt_ended(Outcome outcome, Instant now);
   void primary_changed();
@@ -51,6 +53,9 @@ class WaitingRoom {
   std::optional<Instant> deadline() const;
   // Returns since when no attempt has succeeded; nothing while the primary serves.
   const std::optional<Instant>& down_since() const { return down_since_; }
+  bool keeps_clients_waiting() const { return down_since_ || attempts_ > 0 || !waiting_.empty(); }
+  // Returns whether the primary's host does not respond, and a direct connection to it would still be open.
+  bool is_unreachable() const { return unreachable_ && !refused_; }
 
   void describe(Fields& field);  // see saved_state.cc
 
@@ -61,6 +66,8 @@ class WaitingRoom {
   size_t min_attempts_, allowed_attempts_ = min_attempts_;
   Nanos fastest_ = kDistantHandshake;  // of the connections to this node, which allows for a distant one
   std::optional<Instant> down_since_;
+  bool refused_ = false;      // any attempt since then
+  bool unreachable_ = false;  // in the last attempt
   Instant next_attempt_;
 };
 

@@ -45,6 +45,7 @@ class Client {
   void close_node();  // and gives up connecting
   void close_client();
   bool has_client() const { return client_.stream != nullptr; }
+  Instant node_heard() const { return node_heard_; }
   bool is_encrypted() const { return has_client() && client_.stream->encrypted(); }
   int node_descriptor() const { return node_.stream->fd(); }  // may be that of a trunk
   trunk::Channel* channel() const;                            // null unless its link is on a trunk

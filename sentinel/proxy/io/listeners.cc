@@ -1,6 +1,7 @@
 #include "sentinel/proxy/io/listeners.h"
 
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <utility>
@@ -52,43 +53,78 @@ Result<> Listeners::open(net::InheritedSockets* inherited) {
         [this, port](int fd) { accept(fd, port.encrypted, port.read_only); }, options_.share_port, inherited);
     if (!opened)
       return fail("Failed listening on port {} ({}), aborting.", port.number, port.encrypted ? "TLS" : "TCP");
-    std::ranges::move(*opened, std::back_inserter(listeners_));
+    std::ranges::move(*opened, std::back_inserter(ports_for(port.read_only).listeners));
   }
   if (!options_.unixsocket.empty()) {
     auto opened = net::Listener::unix_socket(
         io_, options_.unixsocket, options_.unixsocketperm, options_.tcp_backlog,
         [this](int fd) { accept(fd, false, false); }, inherited);
     if (!opened) return fail("Failed opening Unix socket: {}", opened.error().text);
-    listeners_.push_back(std::move(*opened));
+    ports_for(false).listeners.push_back(std::move(*opened));
   }
-  if (listeners_.empty())
-    return std::unexpected(Error{"Configured to not listen anywhere, exiting.", config::kMistake});
+  if (all().empty()) return std::unexpected(Error{"Configured to not listen anywhere, exiting.", config::kMistake});
   return {};
+}
+
+std::vector<net::Listener*> Listeners::all() const {
+  std::vector<net::Listener*> listeners;
+  for (const Ports& ports : ports_) {
+    for (const auto& listener : ports.listeners) listeners.push_back(listener.get());
+  }
+  return listeners;
+}
+
+void Listeners::refuse(bool main, bool reads) {
+  set_refusing(false, main);
+  set_refusing(true, reads);
+}
+
+void Listeners::set_refusing(bool read_only, bool refusing) {
+  Ports& ports = ports_for(read_only);
+  if (std::exchange(ports.refusing, refusing) != refusing && !ports.listeners.empty()) {
+    const std::string_view clients = read_only ? "clients of the read port" : "clients";
+    refusing ? log::warning("Refusing new {} until a {} serves them, because the outage has outlasted proxy-hold-time.",
+                            clients, read_only ? "node" : "primary")
+             : log::notice("Accepting new {} again.", clients);
+  }
+  for (const auto& listener : ports.listeners) {
+    if (refusing) {
+      listener->pause();
+    } else if (const auto resumed = listener->resume(options_.tcp_backlog);
+               !resumed && !std::exchange(told_of_lost_port_, true)) {
+      log::warning("Cannot accept clients on port {} again, and will keep trying: {}", listener->port(),
+                   resumed.error().text);
+    }
+  }
 }
 
 void Listeners::close() {
   // The kernel would reset the connections in the queue instead of giving them to another process on the port.
-  for (const auto& listener : listeners_) listener->accept_all();
-  listeners_.clear();
+  for (net::Listener* listener : all()) listener->accept_all();
+  ports_ = {};
 }
 
 std::vector<int> Listeners::sockets() const {
-  std::vector<int> all;
-  for (const auto& listener : listeners_) all.push_back(listener->fd());
-  return all;
+  std::vector<int> sockets;
+  for (net::Listener* listener : all()) sockets.push_back(listener->fd());
+  return sockets;
 }
 
 void Listeners::abandon() {
-  for (const auto& listener : listeners_) listener->set_removes_file(false);
-  listeners_.clear();
+  for (net::Listener* listener : all()) {
+    listener->set_removes_file(false);
+    (void)listener->resume(options_.tcp_backlog);  // Version 0.5.0 would never make a paused socket listen again.
+  }
+  ports_ = {};
 }
 
 void Listeners::adopt(uint64_t rejected_connections) {
-  for (const auto& listener : listeners_) listener->set_removes_file(true);
+  for (net::Listener* listener : all()) listener->set_removes_file(true);
   rejected_connections_ = rejected_connections;
 }
 
 void Listeners::accept(int fd, bool encrypted, bool read_only) {
+  if (ports_for(read_only).refusing) return void(::close(fd));  // A unix socket cannot be paused.
   const size_t clients = owner_.client_count();
   if (clients >= max_clients_) {
     net::SocketTransport refused(fd);

@@ -2,6 +2,7 @@
 // only.
 #pragma once
 
+#include <array>
 #include <boost/asio/io_context.hpp>
 #include <memory>
 #include <optional>
@@ -30,6 +31,9 @@ class Listeners {
 
   Result<> open(net::InheritedSockets* inherited = nullptr);
   void close();  // after accepting the connections that are already queued
+  // Sets whether the main ports and the read ports refuse connections as a stopped server does. Call it regularly, because
+  // the other process of a takeover shares the sockets.
+  void refuse(bool main, bool reads);
   uint64_t rejected_connections() const { return rejected_connections_; }
   bool has_handshakes() const { return handshakes_ > 0; }
 
@@ -39,6 +43,15 @@ class Listeners {
   void adopt(uint64_t rejected_connections);  // the old process has abandoned them
 
  private:
+  // The sockets for one kind of client.
+  struct Ports {
+    std::vector<std::unique_ptr<net::Listener>> listeners;
+    bool refusing = false;
+  };
+
+  Ports& ports_for(bool read_only) { return ports_[read_only ? 1 : 0]; }
+  std::vector<net::Listener*> all() const;
+  void set_refusing(bool read_only, bool refusing);
   void accept(int fd, bool encrypted, bool read_only);
 
   boost::asio::io_context& io_;
@@ -47,7 +60,8 @@ class Listeners {
   tls::Service& tls_;
   Owner& owner_;
   const size_t max_clients_;
-  std::vector<std::unique_ptr<net::Listener>> listeners_;
+  std::array<Ports, 2> ports_;
+  bool told_of_lost_port_ = false;
   std::optional<Instant> told_of_limit_;
   uint64_t rejected_connections_ = 0;
   size_t handshakes_ = 0;

@@ -22,6 +22,7 @@ constexpr size_t kGroup = 32;    // clients that are read before their output is
 constexpr Millis kConfirmPause{100};
 constexpr Millis kSweepPeriod = MemoryBudget::kTick;
 constexpr size_t kDeliveryBatch = 32 * link::Delivery::kBytes;  // of departed clients; it does not wait for the sweep
+constexpr size_t kMaxUnreported = 64 * 1024 * link::Delivery::kBytes;
 constexpr Seconds kWatcherPause{1};
 constexpr size_t kKeptEvents = 20;
 
@@ -177,13 +178,18 @@ void ProxyServer::state_changed(Client& client) {
     route_of(client).attempt_failed(client, error.empty() ? "it closed the connection" : error);
   } else if (state == State::held) {
     client.close_node();
-    if (!client.is_real()) client.core = ProxiedClient(now_);
+    if (!client.is_real()) {
+      client.core.end(std::nullopt);
+      client.core.collect_deliveries(deliveries_);
+      client.core = ProxiedClient(now_);
+    }
     if (client.is_real() && !std::exchange(client.interrupted, true)) interruptions_.client_waits(now_);
   }
 }
 
 void ProxyServer::note_arrival(Client& client) {
   route_of(client).attempt_succeeded(client);
+  if (!client.core.read_only()) end_outage();
   client.core.set_busy_patience(sentinels_.busy_patience());
   client.core.enforce(quarantine_, now_);
   if (client.core.state() == State::linked) net::make_disposable(client.node_descriptor());
@@ -212,6 +218,7 @@ void ProxyServer::note_end(Client& client) {
   client.ended = now_;
   if (!client.is_real() && client.attempting && !client.core.last_error().empty()) {
     primary_.attempt_failed(client, client.core.last_error());  // such as protected mode
+    end_outage();  // New clients should get the same error, as they would on a direct connection.
   }
   route_of(client).leave(client);
   if (std::exchange(client.interrupted, false)) interruptions_.client_gone(now_);
@@ -231,15 +238,19 @@ void ProxyServer::remove(Client& client) {
   clients_.erase(client.id);
 }
 
+// Deliveries wait for the watcher's next link, so that the node learns which links were abandoned during a partition. If they
+// are dropped, the receipts expire, and TCP ends those links.
 void ProxyServer::report_deliveries() {
   Client* watcher = find(watcher_);
-  if (watcher != nullptr && watcher->core.report_deliveries(deliveries_)) serve_soon(*watcher);
-  deliveries_.clear();
+  const bool reported = watcher != nullptr && watcher->core.report_deliveries(deliveries_);
+  if (reported) serve_soon(*watcher);
+  if (reported || deliveries_.size() > kMaxUnreported) deliveries_.clear();
 }
 
 void ProxyServer::limit_memory() {
   Client* watcher = find(watcher_);
-  const bool responds = !primary_.down_since() && (watcher == nullptr || !watcher->core.waits_for_reply());
+  const bool responds =
+      !primary_.down_since() && !outage_.wants_probe() && (watcher == nullptr || !watcher->core.waits_for_reply());
   budget_.tick(responds);
   if (responds && budget_.has_queue() && watcher != nullptr) {
     watcher->core.take_input("\r\n", now_);  // an empty request, which the node acknowledges without a login
@@ -314,7 +325,7 @@ void ProxyServer::replace_silent_links() {
     if (id == watcher_) primary_.distrust_trunks();
     if (const trunk::Channel* channel = client->channel()) channel->trunk().retire();
     net::make_disposable(client->node_descriptor());
-    if (client->attempting) route_of(*client).attempt_failed(*client, "its host does not respond");
+    if (client->attempting) route_of(*client).attempt_failed(*client, Route::kSilentHost);
     if (client->known_state == State::greeting) client->known_state = State::held;
     client->core.link_lost(false, now_);
     follow_state(*client);
@@ -373,6 +384,39 @@ void ProxyServer::notices_lost(Loss loss) {
 
 // --- Time limits and reports.
 
+void ProxyServer::observe_outages() {
+  // A firewall that rejects packets makes connecting fail as a stopped server does, but resets no open connection.
+  const bool isolated = partitioned_ && sentinels_.locator().sentinels_up() == 0;
+  const bool unreachable = isolated || primary_.room().is_unreachable();
+  Client* watcher = find(watcher_);
+  const State own_link = watcher != nullptr ? watcher->core.state() : State::ended;
+  outage_.observe({.waiting = primary_.room().keeps_clients_waiting() || sentinels_.locator().confirms_outage(),
+                   .unreachable = unreachable,
+                   .heard_at = own_link == State::linked ? std::optional(watcher->node_heard()) : std::nullopt,
+                   .busy_at = sentinels_.busy_at()},
+                  now_);
+  // If the nodes do not support the read port, its clients get an error that says so.
+  const bool reads_wait = reads_.is_down() && !reads_.chooser().is_unsupported();
+  const auto is_down = [](const auto& node) { return node.second.standing == Standing::down; };
+  if (!reads_wait) read_outage_.end();
+  read_outage_.observe({.waiting = reads_wait,
+                        .unreachable = unreachable && std::ranges::all_of(reads_.chooser().nodes(), is_down),
+                        .busy_at = sentinels_.busy_at()},
+                       now_);
+  listeners_.refuse(outage_.refuses_clients(), read_outage_.refuses_clients());
+
+  if (!outage_.wants_probe() || (own_link != State::linked && own_link != State::relayed)) return;
+  primary_.leave(*watcher);
+  watcher->core.link_lost(false, now_);
+  follow_state(*watcher);
+  serve_soon(*watcher);
+}
+
+void ProxyServer::end_outage() {
+  if (outage_.refuses_clients()) listeners_.refuse(false, read_outage_.refuses_clients());
+  outage_.end();
+}
+
 void ProxyServer::sweep() {
   now_ = clock_.now();
   if (watcher_ == 0 && !draining_since_ && now_ >= next_watcher_) {
@@ -383,13 +427,14 @@ void ProxyServer::sweep() {
   trunks_.sweep();
   reads_.sweep(now_);
   replace_silent_links();
+  observe_outages();
   facts_.linked = facts_.relayed = facts_.held = 0;
   for (const auto& [id, client] : clients_) {
     if (draining_since_) serve_soon(*client);
     if (!client->is_real()) continue;
     if (client->memory.was_refused()) serve_soon(*client);
     client->core.collect_deliveries(deliveries_);
-    client->core.check_hold_time(options_.hold_time, now_, sentinels_.busy_at());
+    client->core.check_hold_time(client->core.read_only() ? read_outage_ : outage_, now_);
     if (client->core.set_busy_patience(sentinels_.busy_patience())) serve_soon(*client);
     if (client->core.enforce(quarantine_, now_)) serve_soon(*client);
     const State state = client->core.state();
@@ -406,9 +451,10 @@ void ProxyServer::sweep() {
     log::warning("{}", interruption->text());
     add_event(interruption->text());
   }
-  facts_.serving = !primary_.down_since();
+  facts_.serving = !primary_.down_since() && !outage_.refuses_clients();
   facts_.given_up =
-      primary_.down_since() && now_ - std::max(*primary_.down_since(), sentinels_.busy_at()) > options_.hold_time;
+      outage_.refuses_clients() ||
+      (primary_.down_since() && now_ - std::max(*primary_.down_since(), sentinels_.busy_at()) > options_.hold_time);
   facts_.outage_confirmed = sentinels_.locator().confirms_outage();
   facts_.reads = reads_.facts();
   facts_.trunks = trunks_.trunks().count();

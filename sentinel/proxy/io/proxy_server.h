@@ -12,6 +12,7 @@
 #include "common/net/timer.h"
 #include "common/tls/service.h"
 #include "sentinel/proxy/core/interruptions.h"
+#include "sentinel/proxy/core/outage.h"
 #include "sentinel/proxy/io/client.h"
 #include "sentinel/proxy/io/listeners.h"
 #include "sentinel/proxy/io/proxy_passwords.h"
@@ -86,6 +87,8 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   void name_request(const link::RunningNotice& notice);
   void notices_lost(Loss loss) override;
 
+  void observe_outages();
+  void end_outage();
   void stop_if_drained();
   void sweep();
   void add_event(std::string text);
@@ -104,6 +107,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   TrunkPool trunks_;
   Upstream primary_;
   ReadRouter reads_;
+  Outage outage_{options_.hold_time}, read_outage_{options_.hold_time};
   link::RunningNotice last_notice_;  // that was evidence
   link::RunningNotice running_;      // the last notice of any kind; the node repeats it for a process that takes over
   Quarantine quarantine_;

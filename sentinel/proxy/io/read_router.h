@@ -27,6 +27,7 @@ class ReadRouter final : public Route {
   }
   void sweep(Instant now);  // call it regularly
   ReadFacts facts() const;
+  const ReplicaChooser& chooser() const { return chooser_; }
 
   // --- Route.
   void enter(Client& client) override;

@@ -9,6 +9,8 @@ class Client;
 
 class Route {
  public:
+  static constexpr std::string_view kSilentHost = "its host does not respond";  // a problem for attempt_failed()
+
   virtual void enter(Client& client) = 0;  // it needs a connection
   virtual void leave(Client& client) = 0;  // ends its wait or its attempt, and closes its connection to the node
   virtual void attempt_succeeded(Client& client) = 0;

@@ -63,6 +63,9 @@ void ProxyServer::describe(Fields& field) {
   field("partitioned", partitioned_);
   field("healing_until", healing_until_);
   field("reads", reads_);
+  field("outage", outage_);
+  field("read_outage", read_outage_);
+  field("deliveries", deliveries_);
   field("last_notice", last_notice_);
   field("quarantine", quarantine_);
   field("passwords", passwords_);
@@ -152,7 +155,7 @@ void ProxyServer::add_connectivity(Offer& offer) {
   Fields fields;
   if (sentinels_.locator().sentinels_up() > 0) sentinels_.describe(fields);
   offer.sentinels = fields.take_text();
-  offer.primary_serves = !primary_.down_since() && !partitioned_;
+  offer.primary_serves = !primary_.down_since() && !partitioned_ && !outage_.wants_probe();
 }
 
 bool ProxyServer::settle_unpassable_links() {

@@ -1,6 +1,7 @@
 #include "sentinel/proxy/io/trunk_dial.h"
 
 #include <array>
+#include <cerrno>
 #include <string_view>
 #include <utility>
 
@@ -60,7 +61,7 @@ void TrunkDial::readable() {
 
 void TrunkDial::check_silence() {
   if (stream_ != nullptr && net::host_is_silent(stream_->fd(), LinkSilence::kProbePatience))
-    finish(fail("its host does not respond"));
+    finish(std::unexpected(Error{"its host does not respond", ETIMEDOUT}));
 }
 
 void TrunkDial::finish(Result<std::unique_ptr<net::Transport>> result) {

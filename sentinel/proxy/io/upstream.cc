@@ -1,5 +1,6 @@
 #include "sentinel/proxy/io/upstream.h"
 
+#include <cerrno>
 #include <utility>
 
 #include "common/log/log.h"
@@ -13,6 +14,12 @@ using Outcome = WaitingRoom::Outcome;
 using State = ProxiedClient::State;
 
 constexpr Seconds kConnectTimeout{2};
+
+Outcome outcome_of(const Error& error) {
+  if (error.code == ECONNREFUSED) return Outcome::refused;
+  const bool responded = error.code == 0 || error.code == ECONNRESET;  // A failed TLS handshake has no error code.
+  return responded ? Outcome::failed : Outcome::unreachable;
+}
 
 }  // namespace
 
@@ -108,7 +115,8 @@ void Upstream::connect_ended(Client& client, Result<std::unique_ptr<net::Transpo
     client.connected(std::move(*transport), context_.options, context_.passwords.of_clients(), context_.clock.now());
   }
   if (client.core.state() == State::held) {
-    attempt_failed(client, transport ? "the event loop has no room for the socket" : transport.error().text);
+    fail_attempt(client, transport ? "the event loop has no room for the socket" : transport.error().text,
+                 transport ? Outcome::failed : outcome_of(transport.error()));
   }
   context_.owner.connect_ended(client);
 }
@@ -120,6 +128,10 @@ void Upstream::attempt_succeeded(Client& client) {
 }
 
 void Upstream::attempt_failed(Client& client, std::string_view problem) {
+  fail_attempt(client, problem, problem == kSilentHost ? Outcome::unreachable : Outcome::failed);
+}
+
+void Upstream::fail_attempt(Client& client, std::string_view problem, Outcome outcome) {
   if (problem.starts_with(net::Connector::kDnsError)) {
     if (!problem_.starts_with(net::Connector::kDnsError))
       log::warning("Cannot connect clients to {}, because {}", address_->host, problem);
@@ -131,7 +143,7 @@ void Upstream::attempt_failed(Client& client, std::string_view problem) {
                  problem);
   }
   problem_ = problem;
-  end_attempt(client, Outcome::failed);
+  end_attempt(client, outcome);
   client.close_node();
 }
 

@@ -59,6 +59,7 @@ class Upstream final : public Route {
   bool is_down() const override { return down_since().has_value(); }
 
   const std::optional<Instant>& down_since() const { return room_.down_since(); }
+  const WaitingRoom& room() const { return room_; }
   const std::string& problem() const { return problem_; }  // empty while the node serves
 
   void describe(Fields& field);  // see server_takeover.cc
@@ -68,6 +69,7 @@ class Upstream final : public Route {
   void connect(Client& client);
   void connect_socket(Client& client, Instant began);
   void connect_ended(Client& client, Result<std::unique_ptr<net::Transport>> transport, Instant began);
+  void fail_attempt(Client& client, std::string_view problem, WaitingRoom::Outcome outcome);
   void end_attempt(Client& client, WaitingRoom::Outcome outcome);
 
   const Context context_;

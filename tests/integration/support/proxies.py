@@ -39,6 +39,11 @@ def proxy_metrics(proxy):
             for name, labels, value in samples}
 
 
+def is_refused(port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) != 0
+
+
 def encode(*commands):
     """Each command is a sequence of words, or a string of them."""
     encoded = b""
@@ -158,6 +163,7 @@ class LinkCutter(ThreadedServer):
     def __init__(self, node_port):
         self.node_port, self.plan, self.was_cut = node_port, None, False
         self.deaf = False  # The bytes that the node sends on links are dropped.
+        self.hides_ends = False  # True: the node does not learn that the proxy has closed a link, as during a partition.
         self.passes_notices = True  # False: connections for PROXY WATCH are closed.
         self.narrow = False  # True: the node's socket fills up early, as on a slow network.
         self._open, self._cutting = set(), threading.Lock()
@@ -207,6 +213,8 @@ class LinkCutter(ThreadedServer):
                             key.data.sendall(data)
             finally:
                 self._open.discard(connection)
+                while self.hides_ends and is_link and node.recv(65536):
+                    pass
 
 
 def watch(node) -> socket.socket:

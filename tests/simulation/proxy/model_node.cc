@@ -168,8 +168,10 @@ void ModelNode::take_deliveries(std::string_view deliveries) {
   Entry entry{.id = world_.fresh()};
   link::for_each_delivery(deliveries, [&](link::Delivery delivery) {
     for (Connection& connection : world_.connections) {
-      if (connection.node == this && connection.node_open && connection.end && connection.end->id() == delivery.link)
-        connection.end->take_delivery(delivery.frames);
+      if (connection.node != this || !connection.node_open || !connection.end || connection.end->id() != delivery.link)
+        continue;
+      connection.end->take_delivery(delivery.frames);
+      connection.node_open = delivery.frames != link::Delivery::kAbandoned;
     }
     if (world_.makes(Mistake::released_early)) delivery.frames = UINT64_MAX;
     if (receipts_.release(delivery)) link::put_delivery(entry.deliveries, delivery);
@@ -308,7 +310,7 @@ bool ModelNode::execute(Connection& connection, std::string_view line, Entry& en
     return false;
   }
   if (writes && !end.kept().reads().empty() && world_.random().below(2) == 0) seal(connection, envelope, true);
-  if (request == kBlockingPop && length(connection.db) == 0) return false;
+  if (request == kBlockingPop && (length(connection.db) == 0 || end.is_silent())) return false;
   if ((request == kEndless || request == kFatal) && !rejected) {
     stuck = true;
     world_.took_down(connection, number, request == kEndless);
@@ -426,6 +428,8 @@ void ModelNode::seal(Connection& connection, Entry& envelope, bool for_reads) {
 }
 
 void ModelNode::heartbeat(Connection& connection) {
+  for (uint64_t seconds = world_.random().below(6); seconds > 0; --seconds)
+    connection.end->each_second(connection.input.starts_with(kBlockingPop));
   connection.end->free_memory();
   close_frame(connection, true);
 }

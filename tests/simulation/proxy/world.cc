@@ -88,7 +88,7 @@ void World::proxy_step() {
     core.to_node().take(core.to_node().size());
   }
   if (client.drain) client.drain->advance(core, false, now());
-  core.check_hold_time(kHoldTime, now());
+  core.check_hold_time(sentinel::proxy::Outage(kHoldTime), now());
   follow_state(client);
 }
 

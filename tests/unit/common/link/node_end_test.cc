@@ -165,5 +165,33 @@ TEST(FrameStart, RejectsALengthThatWouldOverflowAMemoryCount) {
   EXPECT_FALSE(take_frame_start(input, missing_bytes).has_value());
 }
 
+TEST(NodeEnd, ABlockedLinkIsSilentFromAnUnansweredProbeUntilItsNextChunk) {
+  NodeEnd end(1, false);
+  for (int i = 0; i < 10; ++i) end.each_second();
+  EXPECT_FALSE(end.has_news() || end.is_silent()) << "an idle link is not probed";
+  for (const bool answers : {true, false}) {
+    for (int i = 0; i < 2; ++i) end.each_second(true);
+    ASSERT_TRUE(end.has_news());
+    std::string probe;
+    end.close_frame(probe, 0, 0);
+    EXPECT_TRUE(frame_of(probe).has(Frame::kAcknowledge));
+    ASSERT_TRUE(receive(end, answers ? chunk("") : ""));
+    EXPECT_FALSE(end.is_silent());
+  }
+  for (int i = 0; i < 300; ++i) end.each_second(true);
+  EXPECT_TRUE(end.is_silent());
+  ASSERT_TRUE(receive(end, chunk("")));
+  EXPECT_FALSE(end.is_silent());
+}
+
+TEST(NodeEnd, AWriteAfterATimeoutWaitsForASilentProxy) {
+  NodeEnd end(1, false);
+  for (int i = 0; i < 4; ++i) end.each_second(true);
+  EXPECT_FALSE(end.may_write(5));
+  answer_read(end, "*-1\r\n");
+  ASSERT_TRUE(receive(end, chunk("", 1)));
+  EXPECT_TRUE(end.may_write(0));
+}
+
 }  // namespace
 }  // namespace holdfast::link

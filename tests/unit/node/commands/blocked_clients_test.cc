@@ -121,5 +121,22 @@ TEST(BlockedClients, AClientWaitsAtMostOnce) {
   EXPECT_EQ(blocked.deadline(), Instant::max());
 }
 
+TEST(BlockedClients, AClientThatIsSetAsideKeepsItsPlaceAndItsTimeout) {
+  BlockedClients blocked;
+  const Key key(0, "a");
+  for (const uint64_t client : {1, 2})
+    blocked.add(client, waiter({key}, at_ms(5), {.type = ValueType::stream, .group = "g"}));
+  EXPECT_FALSE(blocked.reinstate(1));
+  blocked.set_aside(1);
+  EXPECT_EQ(takers(blocked, key, ValueType::stream, "g"), Ids{2});
+  EXPECT_EQ(blocked.overdue(at_ms(5)), (Ids{1, 2}));
+  EXPECT_TRUE(blocked.reinstate(1));
+  EXPECT_EQ(takers(blocked, key, ValueType::stream, "g"), (Ids{1, 2}));
+  blocked.set_aside(2);
+  EXPECT_TRUE(blocked.remove(2) && blocked.group_key_count() == 1);
+  blocked.set_aside(1);
+  EXPECT_TRUE(blocked.remove(1) && blocked.group_key_count() == 0 && blocked.key_count() == 0);
+}
+
 }  // namespace
 }  // namespace holdfast::node

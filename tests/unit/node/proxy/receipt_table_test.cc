@@ -71,6 +71,15 @@ TEST_F(Receipts, AGapRefusesOnlyThoseWhoLackItsFrames) {
   EXPECT_EQ(judge({.link = 1, .history = kOld, .frames = 2}), frames(3, 3));
 }
 
+TEST_F(Receipts, AnEntryOutlastsTheLongestPartitionUnlessTheTableIsCrowded) {
+  for (link::LinkId link = 1; link <= ReceiptTable::kCrowded + 1; ++link) apply(link, 0, 1, 1, 100);
+  table.expire(now + ReceiptTable::kLifetimeIfCrowded);
+  EXPECT_NE(table.find(1), nullptr);
+  table.expire(now + link::kLongestPartition);
+  EXPECT_EQ(table.find(1), nullptr);
+  EXPECT_EQ(judge({.link = 2, .history = kNew, .in_flight = true}), frames(1, 1));
+}
+
 TEST_F(Receipts, AnEvictionRaisesTheHorizon) {
   apply(1, 0, 1, 1, 100);
   now += ReceiptTable::kLifetime;

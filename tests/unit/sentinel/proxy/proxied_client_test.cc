@@ -107,12 +107,12 @@ TEST_F(Proxied, APrimaryThatDropsEachResumeDoesNotExtendTheHoldTime) {
   link(false);
   for (int i = 0; i < 3; ++i) {
     client.link_lost(false, now);
-    client.check_hold_time(Seconds(3), now);
+    client.check_hold_time(Outage(Seconds(3)), now);
     link(true);
     now += Seconds(1);
   }
   client.link_lost(false, now);
-  client.check_hold_time(Seconds(3), now);
+  client.check_hold_time(Outage(Seconds(3)), now);
   EXPECT_EQ(client.disconnect(), Disconnect::hold_time);
 }
 
@@ -242,10 +242,27 @@ TEST_F(Proxied, OnlyANodeThatSendsATagGetsTheBusyPatience) {
 }
 
 TEST_F(Proxied, ABusyPeriodDoesNotCountTowardTheHoldTime) {
-  client.check_hold_time(Seconds(3), now + Seconds(60), now + Seconds(58));
+  Outage outage(Seconds(3));
+  outage.observe({.busy_at = now + Seconds(58)}, now + Seconds(60));
+  client.check_hold_time(outage, now + Seconds(60));
   EXPECT_EQ(client.state(), State::held);
-  client.check_hold_time(Seconds(3), now + Seconds(61), now + Seconds(58));
+  client.check_hold_time(outage, now + Seconds(61));
   EXPECT_EQ(client.disconnect(), Disconnect::hold_time);
+  EXPECT_TRUE(client.to_client().empty()) << "a library would take a reply for the error of a command";
+}
+
+TEST_F(Proxied, TheLinkOfAClientThatHasLeftIsReportedOnce) {
+  link(false);
+  send("BLPOP jobs 0\r\n");
+  client.link_lost(false, now);
+  std::string deliveries, expected;
+  client.collect_deliveries(deliveries);
+  EXPECT_EQ(deliveries, "") << "the client may still resume";
+  client.end_input(now);
+  client.collect_deliveries(deliveries);
+  client.collect_deliveries(deliveries);
+  link::put_delivery(expected, {1, link::Delivery::kAbandoned});
+  EXPECT_EQ(deliveries, expected);
 }
 
 TEST_F(Proxied, APauseBeginsWithTheOldestRequestThatExpectsAPromptReply) {
@@ -276,7 +293,7 @@ TEST_F(Proxied, ASitesDialNeitherGivesUpNorCountsAsDisconnected) {
     now += Seconds(5);
     client.end_input(now);
     EXPECT_EQ(client.gave_up_after().has_value(), counts) << input;
-    client.check_hold_time(Seconds(1), now, {});
+    client.check_hold_time(Outage(Seconds(1)), now);
     EXPECT_EQ(client.disconnect().has_value(), counts) << input;
   }
 }

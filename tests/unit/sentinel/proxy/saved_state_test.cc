@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "sentinel/proxy/core/outage.h"
 #include "sentinel/proxy/core/primary_locator.h"
 #include "sentinel/proxy/core/proxied_client.h"
 
@@ -77,6 +78,16 @@ TEST(SavedState, LearnedSentinelsAreKeptUnlessTheConfiguredOnesChange) {
   EXPECT_EQ(restored.sentinels(), std::vector{added});
   EXPECT_EQ(restored.primary(), primary);
   EXPECT_EQ(restored.epoch(), 7U);
+}
+
+TEST(SavedState, AnOutageKeepsItsAge) {
+  Outage old(Seconds(30)), restored(Seconds(30));
+  old.observe({.waiting = true}, Instant());
+  old.observe({.waiting = true, .unreachable = true}, Instant(Seconds(100)));
+  pass_on(old, restored);
+  restored.observe({}, Instant(Seconds(101)));
+  EXPECT_TRUE(restored.refuses_clients());
+  EXPECT_FALSE(restored.ends_wait(Instant(), true, Instant(Seconds(101))));
 }
 
 }  // namespace

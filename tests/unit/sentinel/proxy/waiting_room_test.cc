@@ -75,5 +75,24 @@ TEST(WaitingRoom, HandshakesAreLimitedByTheCpuButNotByTheDistance) {
   EXPECT_EQ(most_handshakes(Micros(500), Millis(400)), WaitingRoom::kMaxAttempts);
 }
 
+TEST(WaitingRoom, AHostIsUnreachableOnlyIfItHasNotRefusedAConnectionDuringTheOutage) {
+  WaitingRoom room({});
+  Instant now;
+  const auto is_unreachable_after = [&](Outcome outcome) {
+    room.enter(1, true);
+    EXPECT_TRUE(room.admit(now += Seconds(1)));
+    room.attempt_ended(outcome, now);
+    return room.is_unreachable();
+  };
+  EXPECT_FALSE(is_unreachable_after(Outcome::refused));
+  EXPECT_FALSE(is_unreachable_after(Outcome::unreachable)) << "the server stopped before its host did";
+  EXPECT_FALSE(is_unreachable_after(Outcome::served));
+  EXPECT_FALSE(room.keeps_clients_waiting());
+  EXPECT_TRUE(is_unreachable_after(Outcome::unreachable));
+  EXPECT_TRUE(is_unreachable_after(Outcome::abandoned));
+  EXPECT_FALSE(is_unreachable_after(Outcome::failed));
+  EXPECT_TRUE(is_unreachable_after(Outcome::unreachable)) << "a partition can begin with a broken greeting";
+}
+
 }  // namespace
 }  // namespace holdfast::sentinel::proxy
