@@ -93,7 +93,7 @@ holdfast_library(node/sites/replay DEPENDS common/base common/log node/keyspace 
                  node/sites/lists node/sites/store node/formats/sites)
 holdfast_library(node/links DEPENDS common/base common/log common/access common/hello common/server common/handlers
                  common/time common/link common/memory common/session node/scripting node/replication node/proxy
-                 node/engine common/command)
+                 node/engine common/command node/keyspace)
 
 holdfast_unit(node_commands)
 holdfast_library(node/commands/support DEPENDS common/base node/types node/collections node/formats/rdb node/engine)

@@ -17,9 +17,13 @@ constexpr std::array<std::string_view, 6> kNodeStates = {"primary", "replica",  
 }  // namespace
 
 std::string text_of(const NodeStatus& status) {
-  const std::string offset = std::to_string(status.offset);
-  const std::string_view fields[] = {kNodeStates.at(static_cast<size_t>(status.state)), status.id.view(),
-                                     status.former_id.view(), offset, status.zone};
+  const std::string offset = std::to_string(status.offset), scan_tag = std::to_string(status.scan_tag);
+  const std::string_view fields[] = {kNodeStates.at(static_cast<size_t>(status.state)),
+                                     status.id.view(),
+                                     status.former_id.view(),
+                                     offset,
+                                     status.zone,
+                                     scan_tag};
   std::string text;
   resp::Writer(text).command(fields);
   return text;
@@ -32,8 +36,13 @@ std::optional<NodeStatus> parse_node_status(const resp::Reply& reply) {
   const auto id = RunId::parse(reply.items[1].text), former_id = RunId::parse(reply.items[2].text);
   const auto offset = parse_int64(reply.items[3].text);
   if (state == kNodeStates.end() || !id || !former_id || !offset) return std::nullopt;
-  return NodeStatus{static_cast<NodeStatus::State>(state - kNodeStates.begin()), *id, *former_id, *offset,
-                    reply.items[4].text};
+  const uint64_t scan_tag = reply.items.size() > 5 ? parse_uint64(reply.items[5].text).value_or(0) : 0;
+  return NodeStatus{static_cast<NodeStatus::State>(state - kNodeStates.begin()),
+                    *id,
+                    *former_id,
+                    *offset,
+                    reply.items[4].text,
+                    scan_tag};
 }
 
 }  // namespace holdfast::link

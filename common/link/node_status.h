@@ -4,11 +4,16 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "common/base/run_id.h"
 #include "common/resp/reply.h"
 
 namespace holdfast::link {
+
+// The key of a note whose text is the tag of another node's cursor, with which a read-only client wants to continue a scan.
+// The same frame deletes the note again, so it is never replayed.
+inline constexpr std::string_view kForeignCursorNote = "cursor";
 
 struct NodeStatus {
   enum class State : uint8_t {
@@ -24,6 +29,7 @@ struct NodeStatus {
   RunId id = {}, former_id = {};  // replication IDs; the former one may be zero
   int64_t offset = 0;
   std::string zone = {};
+  uint64_t scan_tag = 0;  // that its SCAN cursors have; 0 for version 0.5.0
 };
 
 std::string text_of(const NodeStatus& status);  // in RESP

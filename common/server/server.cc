@@ -56,7 +56,7 @@ Server::Server(boost::asio::io_context& io, const Clock& clock, RequestHandler& 
       now_(clock.now()),
       turn_began_(now_),
       turn_(std::make_unique<Turn>(*this, [this](Connection& connection) { closed(connection); })),
-      pauses_(io, clock, [this] { pause_eased(); }),
+      pauses_(io, clock, [this] { release_held(); }),
       housekeeping_timer_(io) {
   start_housekeeping();
 }
@@ -292,7 +292,7 @@ size_t Server::disown_writes() {
   return count;
 }
 
-void Server::pause_eased() {
+void Server::release_held() {
   refresh_now();
   std::vector<uint64_t> held;
   held.swap(held_by_pause_);

@@ -161,6 +161,7 @@ class Server {
   void on_unpause(std::function<void()> hook) { unpause_hook_ = std::move(hook); }
   // Runs that hook after something other than a pause has held clients back.
   void go_on_after_hold();
+  void release_held();  // hands the requests from hold_until_unpaused() over again
 
   Instant now() const { return now_; }  // of the current event
   Instant refresh_now();
@@ -205,7 +206,6 @@ class Server {
   void closed(Connection& connection);
   void recount_memory(Session& session);
   void evict_clients(const Session* executing);
-  void pause_eased();
   void start_housekeeping();
   void housekeep(size_t most);
 

@@ -26,6 +26,7 @@
 #include "node/engine/persistence_control.h"
 #include "node/engine/prefetcher.h"
 #include "node/engine/process_control.h"
+#include "node/engine/read_escort.h"
 #include "node/engine/redirections.h"
 #include "node/engine/replay_errors.h"
 #include "node/engine/site_control.h"
@@ -113,6 +114,12 @@ static bool waits_like_write(uint64_t flags, const MemoryBudget& budget) {
   return (flags & command::kWrite) != 0 || (script && (flags & command::kMayReplicate) != 0);
 }
 
+[[gnu::noinline]] void Node::run_escorted(Request& request) {
+  read_escort_->begin_read();
+  ExecutionUnit(*this, request, false).run(request);
+  read_escort_->end_read();
+}
+
 // Inlined into dispatch(), its only caller, to save every request a stack frame.
 [[gnu::always_inline]] inline server::Outcome Node::execute(Request& request) {
   server::Session& session = request.session;
@@ -135,7 +142,7 @@ static bool waits_like_write(uint64_t flags, const MemoryBudget& budget) {
         reject(session, &request.command, *refused);
         return server::Outcome::done;
       }
-      if (admission_->paused(request)) {
+      if (admission_->paused(request) || (read_escort_ != nullptr && read_escort_->catches_up())) {
         server_->hold_until_unpaused(session);
         return server::Outcome::retry_later;
       }
@@ -144,6 +151,9 @@ static bool waits_like_write(uint64_t flags, const MemoryBudget& budget) {
       if (evictor_->pressure() >= MemoryPressure::high &&
           evictor_->guard()->holds(session, waits_like_write(request.flags, evictor_->guard()->budget())))
         return server::Outcome::retry_later;
+      const bool runs = !in_multi || request.spec().has(command::kNeverQueued);
+      if (runs && ReadEscort::is_needed_by(request) && read_escort_ != nullptr && is_replica() && !in_transaction())
+        return run_escorted(request), server::Outcome::done;
     }
   } else if (request.origin == Origin::primary) {
     activity_.serve_primary();

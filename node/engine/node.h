@@ -57,6 +57,7 @@ class PersistenceControl;
 class Prefetcher;
 class ProcessControl;
 class PulseControl;
+class ReadEscort;
 class Redirections;
 class RunningScript;
 class Statistics;
@@ -220,6 +221,8 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   // Returns null if the node accepts no pulse links, as in cluster mode.
   PulseControl* pulses() const { return pulses_; }
   void set_pulses(PulseControl& pulses) { pulses_ = &pulses; }
+  ReadEscort* read_escort() const { return read_escort_; }  // null in unit tests
+  void set_read_escort(ReadEscort& escort) { read_escort_ = &escort; }
   SiteParts& site() { return site_; }
   const SiteParts& site() const { return site_; }
   bool is_replica() const { return parts_.role.is_replica(); }
@@ -264,6 +267,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   server::Outcome dispatch(server::Session& session, std::span<const std::string_view> args, size_t number,
                            Origin origin);
   server::Outcome execute(Request& request);
+  void run_escorted(Request& request);
   // Returns Request::flags for a client's request: the row's, with those that a script or function declares, or with
   // those of the commands that EXEC will execute.
   uint64_t flags_of(const Request& request);
@@ -278,6 +282,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   CommandDialect replay_dialect_ = CommandDialect::common;
   LinkControl* links_ = nullptr;
   PulseControl* pulses_ = nullptr;
+  ReadEscort* read_escort_ = nullptr;
   SiteParts site_;
   server::Activity activity_;
   Keyspace keys_;

@@ -9,6 +9,7 @@
 #include "common/log/log.h"
 #include "node/engine/client_state.h"
 #include "node/engine/commit_gate.h"
+#include "node/engine/read_escort.h"
 #include "node/engine/statistics.h"
 
 namespace holdfast::node {
@@ -75,8 +76,11 @@ RunningScript::~RunningScript() {
 
 const char* RunningScript::tick() {
   Node& node = call_.node;
+  ReadEscort* const escort = node.read_escort();
+  if (escort != nullptr && escort->interrupts() && !has_written()) return ReadEscort::kInterrupted;
   const Instant now = node.clock().now();
   if (now < next_look_ || call_.origin != Origin::client) return nullptr;
+  if (escort != nullptr) escort->suspend();
   if (!slow_) {
     slow_ = true;
     node.admission().set_busy(busy_error());
@@ -84,6 +88,7 @@ const char* RunningScript::tick() {
                  count_ms(now - started_), kill_command());
   }
   node.server().serve_meanwhile();
+  if (escort != nullptr) escort->resume();
   next_look_ = node.clock().now() + kBetweenLooks;
   if (node.server().stopped()) {
     node.effects().discard();  // half of what it does is not to outlive this process

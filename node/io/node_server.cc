@@ -97,6 +97,7 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
       publish_timer_(io_.get_executor()) {
   node_.attach(server_);
   node_.set_links(links_);
+  node_.set_read_escort(deputy_);
   if (cluster_ == nullptr) node_.set_pulses(pulses_);
   node_.keys().set_reclaimer(&lazy_free_);
   if (cluster_ != nullptr) cluster_->attach(node_);
@@ -126,6 +127,13 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
 void NodeServer::start_stream() {
   replication_.stream().activate(RunId::random(random_));
   replication_.role().identity_changed();
+}
+
+// Applies the part of the stream that has arrived during a slow read, and then serves the clients again.
+void NodeServer::catch_up() {
+  replication_.pause_ended();
+  deputy_.caught_up();
+  server_.release_held();
 }
 
 // Applies oom-score-adj for a role, which is an index into its values: 0 for a primary, 1 for a replica (2 is for

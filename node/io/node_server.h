@@ -39,6 +39,7 @@
 #include "node/io/process/wait_driver.h"
 #include "node/io/proxy_watchers.h"
 #include "node/io/replication/replication_host.h"
+#include "node/io/replication/stream_deputy.h"
 #include "node/io/role/role_driver.h"
 #include "node/io/sites/site_driver.h"
 #include "node/links/proxy_links.h"
@@ -70,6 +71,7 @@ class NodeServer {
   void hold_former_primary();
   void check_resync();
   void start_stream();
+  void catch_up();
   void write_pid_file();
   void tune_process();
   Result<> apply_oom_score(size_t role);
@@ -119,6 +121,7 @@ class NodeServer {
   server::Server server_;
   server::AclFile acl_file_;
   PulseThread pulse_thread_;
+  StreamDeputy deputy_{replication_.primary_link(), clock_, [this] { process_.run_soon([this] { catch_up(); }); }};
   PulseDriver pulses_{node_, pulse_thread_};
   ProxyWatchers proxy_watchers_{pulse_thread_, links_.running()};
   BackgroundDriver background_;

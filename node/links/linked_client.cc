@@ -173,9 +173,22 @@ server::Link::Next LinkedClient::before_read_only_request(std::span<const std::s
   request_ = {.queued = request_.queued, .secret = true, .has_state = request_.has_state, .quick = request_.quick};
   links_.receipts().seal();
   if (node_.in_transaction() && waits_for_script(args)) return Next::wait;
-  if (!reading_->must_wait(session(), args, hold_time_, links_.held().shortage())) return Next::execute;
+  if (!waits_to_follow_cursor(args) && !reading_->must_wait(session(), args, hold_time_, links_.held().shortage()))
+    return Next::execute;
   links_.held().hold(session());
   return Next::wait;
+}
+
+// A pool sends the calls of one scan on any of its connections, but only one node knows what the cursor stands for.
+bool LinkedClient::waits_to_follow_cursor(std::span<const std::string_view> args) {
+  const auto tag = reading_->foreign_cursor(args);
+  if (!tag || replaying() || watches_ || in_transaction() || !session().authenticated) return false;
+  const ReadOnlyLink::Move move = reading_->await_move();
+  if (move == ReadOnlyLink::Move::ask) {
+    end().note({link::kForeignCursorNote, std::to_string(*tag)});
+    end().note({link::kForeignCursorNote, {}});
+  }
+  return move != ReadOnlyLink::Move::stay;
 }
 
 server::Link::Next LinkedClient::replay_note(std::span<const std::string_view> args) {

@@ -86,6 +86,7 @@ class LinkedClient final : public server::Link {
   Next before_read_only_request(std::span<const std::string_view> args);
   bool run_ordinary(std::span<const std::string_view> args, size_t number);
   bool run_after_failover(std::span<const std::string_view> args, size_t number);
+  bool waits_to_follow_cursor(std::span<const std::string_view> args);
   Next replay_note(std::span<const std::string_view> args);
   void note_watched_keys(const Transaction& transaction);
   void restore_watched_keys();

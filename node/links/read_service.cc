@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include "common/base/text.h"
 #include "common/server/server.h"
 #include "node/engine/admission.h"
 #include "node/engine/client_state.h"
 #include "node/engine/commit_gate.h"
 #include "node/engine/node.h"
+#include "node/keyspace/scan_cursor.h"
 #include "node/proxy/resume_verdict.h"
 
 namespace holdfast::node {
@@ -41,7 +43,12 @@ link::NodeStatus status_for_proxies(Node& node, const ReplicationLog& stream, bo
     if (replies_wait_for_disk(node)) return State::detached;
     return node.role_control().link_up() && !status.has(Obstacle::too_few_voters) ? State::replica : State::detached;
   };
-  return {state(), stream.id(), stream.id2(), stream.offset(), node.config().availability_zone};
+  return {state(),
+          stream.id(),
+          stream.id2(),
+          stream.offset(),
+          node.config().availability_zone,
+          scan_tag(node.keys().seed())};
 }
 
 ReadOnlyLink::ReadOnlyLink(Node& node, const ReplicationLog& stream, const std::optional<link::Claim>& claim)
@@ -69,6 +76,24 @@ bool ReadOnlyLink::must_wait(server::Session& session, std::span<const std::stri
   // The proxy is about to move the client, or a failover is about to end, so an error would be needless.
   if (!refusing_since_) refusing_since_ = now;
   return now - *refusing_since_ < hold_time;
+}
+
+std::optional<uint64_t> ReadOnlyLink::foreign_cursor(std::span<const std::string_view> args) const {
+  if (args.size() < 2 || args[0].size() < 4 || args[0].size() > 5) return std::nullopt;
+  const bool of_keys = iequals(args[0], "scan");
+  if (!of_keys && (args.size() < 3 || !iequals(args[0].substr(1), "scan"))) return std::nullopt;
+  const uint64_t tag = parse_uint64(args[of_keys ? 1 : 2]).value_or(0) >> kScanPositionBits;
+  return tag == 0 || tag == scan_tag(node_.keys().seed()) ? std::nullopt : std::optional(tag);
+}
+
+// The proxy leaves the client here if that node is gone, or if the proxy runs 0.5.0. The scan then starts over.
+ReadOnlyLink::Move ReadOnlyLink::await_move() {
+  constexpr Millis kPatience{250};
+  const Instant now = node_.server().now();
+  if (!asked_to_move_) return asked_to_move_ = now, Move::ask;
+  if (now - *asked_to_move_ < kPatience) return Move::wait;
+  asked_to_move_.reset();
+  return Move::stay;
 }
 
 // Returns whether strict mode would reject the request with NOREPLICAS.

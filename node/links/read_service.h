@@ -31,6 +31,11 @@ class ReadOnlyLink {
   bool must_wait(server::Session& session, std::span<const std::string_view> args, Millis hold_time,
                  const ReplicaShortage& shortage);
 
+  // Returns the tag of the request's cursor, if it continues a scan that another node has begun.
+  std::optional<uint64_t> foreign_cursor(std::span<const std::string_view> args) const;
+  enum class Move : uint8_t { ask, wait, stay };
+  Move await_move();  // of the client to that node
+
  private:
   bool is_unconfirmed(server::Session& session, std::span<const std::string_view> args) const;
 
@@ -38,7 +43,7 @@ class ReadOnlyLink {
   const ReplicationLog& stream_;
   const Instant opened_;
   std::optional<int64_t> seen_;
-  std::optional<Instant> refusing_since_;
+  std::optional<Instant> refusing_since_, asked_to_move_;
 };
 
 }  // namespace holdfast::node

@@ -33,6 +33,10 @@ class CommitListener {
   // Reports the last argument of the primary's GETACK, which may be a marker, before the command joins the stream.
   virtual void getack_received(std::string_view argument) = 0;
   virtual int64_t countable() const = 0;  // the offset that this replica may acknowledge
+  // Returns whether the replica may acknowledge this offset, which it has received but not applied. Another thread may call
+  // this while the executor runs a read.
+  virtual bool acknowledges_ahead(int64_t offset) = 0;
+  virtual void link_closed() = 0;  // What it has not applied is gone.
   // Returns the offset whose commit the primary should report immediately, if a client is waiting for that.
   virtual std::optional<int64_t> wanted() const = 0;
 

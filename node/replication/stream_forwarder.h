@@ -11,6 +11,9 @@
 
 namespace holdfast::node {
 
+// Returns whether a transaction is open after this command.
+bool is_in_transaction_after(std::span<const std::string_view> argv, bool before);
+
 class StreamForwarder {
  public:
   // Call it after applying a command; `raw` are its bytes. Returns the bytes that count now: none inside a transaction,

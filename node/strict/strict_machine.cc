@@ -131,7 +131,7 @@ void StrictMachine::begin(bool exact, DataOrigin origin) {
 }
 
 void StrictMachine::end() {
-  if (!on()) return;
+  if (!on() || traces_.is_behind()) return;
   if (state_file_.keep(promise_->kept(), std::min(env_.stream.written(), env_.stream.offset()))) traces_.erase_memory();
 }
 
@@ -259,6 +259,18 @@ int64_t StrictMachine::countable() const {
   return synced_from_ ? std::min(executed, env_.host.durable_replication_offset().value_or(0)) : executed;
 }
 
+// A voter that syncs each write must never lose one that it has acknowledged, so it has to apply it first.
+bool StrictMachine::acknowledges_ahead(int64_t offset) {
+  if (!has_record() || synced_from_ || env_.config.syncs_each_write) return false;
+  traces_.acknowledge_ahead(offset);
+  return true;
+}
+
+void StrictMachine::link_closed() {
+  if (traces_.is_behind()) data_lost();
+  traces_.forget_ahead();
+}
+
 // --- The role.
 
 Result<> StrictMachine::check(const FollowOrder& order) const {
@@ -331,6 +343,7 @@ Result<> StrictMachine::fence(uint64_t epoch, uint64_t generation, const RunId& 
   const auto position = next.fence(epoch, leader, env_.stream.offset());
   if (!position) return std::unexpected(position.error());
   // Unlike on a full disk, the saved state cannot be removed. After a crash, the same voter would return without the promise.
+  if (traces_.is_behind()) return fail("TRYAGAIN This node has yet to apply writes that it has acknowledged");
   if (promises_must_wait()) return fail("TRYAGAIN The promise cannot be saved, because the disk is not responding");
   if (auto given = give(next); !given) return given;
   env_.notice("Fenced in epoch {} by sentinel {}, at position {}.", epoch, leader.view(), text_of(*position));

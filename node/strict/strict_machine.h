@@ -86,6 +86,8 @@ class StrictMachine final : public CommitListener {
   void data_lost() override;
   void getack_received(std::string_view argument) override;
   int64_t countable() const override;
+  bool acknowledges_ahead(int64_t offset) override;
+  void link_closed() override;
   std::optional<int64_t> wanted() const override;
   bool on() const override { return promise_.has_value(); }
   uint64_t promised() const override { return on() ? promise_->promised() : 0; }

@@ -106,7 +106,7 @@ void VoterTraces::update(const EpochPromise::Kept& promise, const std::vector<Ke
     return note_flush();
   }
   // Until there is a record, the node acknowledges writes before the AOF has been given them.
-  const auto flushed = env_.host.flushed_replication_offset();
+  const auto flushed = is_behind() ? std::nullopt : env_.host.flushed_replication_offset();
   if (!is_whole || (!in_memory_ && !flushed)) return erase_memory();
   const auto before = flushed ? std::nullopt : memory->read();
   if (flushed) flushed_ = env_.stream.offset();
@@ -115,7 +115,7 @@ void VoterTraces::update(const EpochPromise::Kept& promise, const std::vector<Ke
 }
 
 void VoterTraces::note_flush() {
-  const auto flushed = in_memory_ ? env_.host.flushed_replication_offset() : std::nullopt;
+  const auto flushed = in_memory_ && !is_behind() ? env_.host.flushed_replication_offset() : std::nullopt;
   if (!flushed) return;
   env_.host.boot_memory()->set_number(*flushed);
   flushed_ = env_.stream.offset();
@@ -124,6 +124,11 @@ void VoterTraces::note_flush() {
 int64_t VoterTraces::countable() const {
   const int64_t executed = env_.stream.offset();
   return in_memory_ && !env_.host.flushed_replication_offset() ? std::min(executed, flushed_) : executed;
+}
+
+void VoterTraces::acknowledge_ahead(int64_t offset) {
+  ahead_ = offset;
+  if (in_memory_) env_.host.boot_memory()->set_number(offset);
 }
 
 void VoterTraces::data_replaced() {

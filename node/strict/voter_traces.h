@@ -37,7 +37,11 @@ class VoterTraces {
   void note_flush();
   // Returns the offset that may be acknowledged. A later process must find out if it is missing any of that.
   int64_t countable() const;
-  void data_replaced();  // The marks do not apply to the next AOF.
+  // The node acknowledges writes that it has not applied. Until its AOF has them, the next process is not the same voter.
+  void acknowledge_ahead(int64_t offset);
+  bool is_behind() const { return ahead_ > env_.stream.offset(); }
+  void forget_ahead() { ahead_ = 0; }  // The stream may now continue from another offset.
+  void data_replaced();                // The marks do not apply to the next AOF.
   void erase();
   void erase_memory();
 
@@ -64,6 +68,7 @@ class VoterTraces {
   bool section_has_former_ids_ = false;
   int64_t complete_until_ = 0;  // The former voters' writes before this time are in the data files.
   int64_t flushed_ = 0;         // This is where the stream ended at the last note_flush().
+  int64_t ahead_ = 0;
   std::optional<Loss> loss_;
 };
 

@@ -8,6 +8,7 @@ import signal
 import subprocess
 import urllib.error
 import urllib.request
+from collections.abc import Callable
 
 import pytest
 import redis
@@ -212,6 +213,25 @@ def test_a_dying_replica_is_only_a_pause(make_site):
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("scan", ["SCAN", "HSCAN hash", "SSCAN set", "ZSCAN zset"])
+def test_a_scan_continues_on_any_connection_of_a_pool(make_site: Callable[..., ReadSite], scan: str) -> None:
+    site = make_site()
+    fill = ("for i = 1, 1000 do redis.call('SET', 'e' .. i, 1) redis.call('HSET', 'hash', 'e' .. i, 1) "
+            "redis.call('SADD', 'set', 'e' .. i) redis.call('ZADD', 'zset', 1, 'e' .. i) end")
+    with PlainClient(site.primary.port) as writer:
+        assert [writer("EVAL", fill, 0), writer("WAIT 2 0")] == [None, 2]
+    pool = [site.client() for _ in range(4)]
+    assert len({port_of(client) for client in pool}) == 2
+    cursor, found = "0", []
+    for page in range(100):
+        cursor, elements = pool[page % len(pool)](f"{scan} {cursor} COUNT 100 MATCH e*")
+        found += [element for element in elements if element != "1"]
+        if cursor == "0":
+            break
+    # A node that gets no CPU time lets the scan start over, so a duplicate is no fault.
+    assert cursor == "0" and len(set(found)) == 1000
+
+
 def test_a_scan_starts_over_on_the_next_node(make_site):
     site = make_site()
     with PlainClient(site.primary.port) as writer:

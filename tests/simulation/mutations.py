@@ -82,6 +82,8 @@ MUTATIONS = [
     Mutation("stalled-disk-promises-in-memory", STRICT, STRICT_MACHINE,
              'return fail("TRYAGAIN The promise cannot be saved, because the disk is not responding");',
              "return promise_ = next, role_changed(), Result<>();"),
+    Mutation("fenced-before-applying", STRICT, STRICT_MACHINE,
+             'if (traces_.is_behind()) return fail("TRYAGAIN', 'if (false) return fail("TRYAGAIN'),
     Mutation("countable-ignores-the-sync", STRICT, STRICT_MACHINE,
              "return synced_from_ ? std::min(executed, env_.host.durable_replication_offset().value_or(0)) : executed;",
              "return executed;"),

@@ -9,6 +9,7 @@
 #include "node/commands/support/scan_options.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
+#include "node/engine/read_escort.h"
 #include "node/engine/visible_keys.h"
 
 namespace holdfast::node {
@@ -19,14 +20,18 @@ void keys(Call& call) {
   const bool all = pattern == "*";
   const size_t mark = call.reply.begin_deferred();
   const VisibleKeys visible(call.node);
-  size_t count = 0;
-  call.keys.for_each_key(call.db(), [&](const Entry& entry) {
-    if (call.keys.is_expired(entry) || visible.hides(entry.key()) || (!all && !glob_match(pattern, entry.key())))
-      return;
-    call.reply.bulk(entry.key());
-    ++count;
+  const ReadEscort* const escort = call.node.read_escort();
+  size_t count = 0, seen = 0;
+  const bool finished = call.keys.table(call.db()).for_each_while([&](const Entry& entry) {
+    if (!call.keys.is_expired(entry) && !visible.hides(entry.key()) && (all || glob_match(pattern, entry.key()))) {
+      call.reply.bulk(entry.key());
+      ++count;
+    }
+    return ++seen % 64 != 0 || escort == nullptr || !escort->interrupts();
   });
-  call.reply.end_deferred_array(mark, count);
+  if (finished) return call.reply.end_deferred_array(mark, count);
+  call.reply.buffer().resize(mark);
+  call.reply.error(fmt::format("ERR {}", ReadEscort::kInterrupted));
 }
 
 void scan(Call& call) {

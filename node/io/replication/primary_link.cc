@@ -16,6 +16,7 @@
 #include "common/net/stream.h"
 #include "common/resp/long_arguments.h"
 #include "common/resp/writer.h"
+#include "node/replication/stream_scanner.h"
 
 namespace holdfast::node {
 
@@ -30,8 +31,10 @@ constexpr size_t kKeepBuffer = 4 * 1024 * 1024;  // frees a buffer that grew bey
 constexpr int64_t kProgressStep = 64 * 1024;     // bytes of a large command between two reports to a strict primary
 // A vanished host refuses nothing. This lets the kernel send three SYNs, and then the name is looked up again.
 constexpr Millis kConnectTimeout{3500};
-// The primary has accepted these commands already, so this node refuses only sizes that it cannot hold.
-constexpr resp::RequestLimits kStreamLimits{.max_bulk = INT64_MAX / 2};
+constexpr size_t kMaxUnapplied = 128 * 1024 * 1024;  // that is received during a slow read
+// A strict primary sends a marker every second. If no failover has followed its loss for long, none may be coming.
+constexpr Millis kPrimaryIsSilent{1500};
+constexpr Seconds kFailoverIsLikely{60};
 
 std::string receiving_text(const Progress& bytes) {
   const auto ratio = bytes.ratio();
@@ -58,6 +61,11 @@ struct PrimaryLink::Connection final : std::enable_shared_from_this<Connection>,
   bool heard = false;  // something from the primary
   bool deaf = false;   // the primary takes nothing any more
   std::string output;
+
+  // During a slow read, another thread receives into `ahead`. The executor must process that before it reads again.
+  std::string ahead;
+  std::optional<StreamScanner> scanner;
+  bool ended_ahead = false, has_unprocessed = false;
 
   void readable() override { link.read(shared_from_this()); }
   void writable() override { link.write(shared_from_this()); }
@@ -87,6 +95,7 @@ struct PrimaryLink::Connection final : std::enable_shared_from_this<Connection>,
 PrimaryLink::PrimaryLink(Environment environment)
     : env_(std::move(environment)),
       machine_(env_.config, &env_.judge),
+      heard_at_(env_.clock.now()),
       spool_(env_.files),
       resolver_(env_.io),
       timer_(env_.io),
@@ -233,6 +242,7 @@ void PrimaryLink::perform(link_action::Close&) {
   // During a load, the loader owns the file.
   if (!loading_) spool_.remove();
   forwarder_.reset();
+  env_.commits.link_closed();
   full_sync_reason_.reset();
   sync_awaited_.reset();
   asked_commit_ = false;
@@ -423,6 +433,7 @@ bool PrimaryLink::waits_for_disk() const {
 // Reads until nothing is left, as an end of stream that arrives with the last bytes raises no separate event.
 void PrimaryLink::read(const std::shared_ptr<Connection>& connection) {
   if (machine_.loading() || waits_for_disk() || (waits_for_memory_ && state() == LinkState::connected)) return;
+  if (connection->has_unprocessed) return process(connection);
   resp::LongArguments& apart = connection->long_arguments;
   if (machine_.state() == LinkState::connected) connection->end -= apart.begin(parser_, connection->unread());
   const bool to_long = apart.receiving();
@@ -446,6 +457,8 @@ void PrimaryLink::read(const std::shared_ptr<Connection>& connection) {
 
 void PrimaryLink::process(const std::shared_ptr<Connection> connection) {
   if (connection->stream == nullptr || env_.host.in_command()) return;
+  connection->has_unprocessed = false;
+  connection->scanner.reset();
   while (connection == connection_ && !machine_.loading() && !waits_for_disk() && !connection->unread().empty()) {
     if (machine_.state() == LinkState::connected) {
       const bool all = execute_stream(connection);
@@ -468,7 +481,8 @@ void PrimaryLink::process(const std::shared_ptr<Connection> connection) {
 
 // Executes the buffered commands. Returns false if the rest cannot be executed now.
 bool PrimaryLink::execute_stream(const std::shared_ptr<Connection>& connection) {
-  machine_.stream_activity(env_.clock.now());
+  heard_at_ = env_.clock.now();
+  machine_.stream_activity(heard_at_);
   size_t prefetched = 0;  // commands that follow the current one
   while (connection == connection_ && machine_.state() == LinkState::connected && !connection->unread().empty()) {
     if (env_.host.stream_paused()) return false;
@@ -501,6 +515,71 @@ void PrimaryLink::pause_ended() {
   if (connection_) process(connection_);
   env_.host.command_ended();
 }
+
+// --- During a slow read.
+
+int PrimaryLink::receive_ahead() {
+  if (state() != LinkState::connected || connection_->ended_ahead) return -1;
+  Connection& connection = *connection_;
+  const size_t before = connection.ahead.size();
+  const bool is_full = connection.unread().size() + before >= kMaxUnapplied;
+  if (is_full || waits_for_disk() || waits_for_memory_ || !connection.long_arguments.empty() ||
+      connection.long_arguments.receiving()) {
+    heard_at_ = env_.clock.now();  // The silence is not the primary's.
+    return -1;
+  }
+  std::array<char, kProgressStep> buffer;
+  net::Transfer got;
+  do {
+    got = connection.stream->read_some(buffer);
+    connection.ahead.append(buffer.data(), got.count);
+  } while (got.status == net::IoStatus::done && connection.unread().size() + connection.ahead.size() < kMaxUnapplied);
+  connection.ended_ahead = got.is_over();
+  if (connection.ahead.size() > before) heard_at_ = env_.clock.now();
+  if (has_strict_primary() && !env_.host.stream_paused()) acknowledge_ahead(connection);
+  return connection.ended_ahead ? -1 : connection.stream->fd();
+}
+
+void PrimaryLink::acknowledge_ahead(Connection& connection) {
+  const int64_t parsed = env_.stream.offset() + static_cast<int64_t>(forwarder_.held());
+  if (!connection.scanner) connection.scanner.emplace(parsed, forwarder_.in_transaction());
+  StreamScanner& scanner = *connection.scanner;
+  const int64_t before = scanner.complete();
+  auto scanned = static_cast<size_t>(scanner.end() - parsed);
+  for (const std::string_view part : {connection.unread(), std::string_view(connection.ahead)}) {
+    if (scanned < part.size()) scanner.scan(part.substr(scanned));
+    scanned -= std::min(scanned, part.size());
+  }
+  if (scanner.complete() == before || !env_.commits.acknowledges_ahead(scanner.complete())) return;
+  connection.has_unprocessed = true;
+  const std::string offset = std::to_string(scanner.complete());
+  const std::string_view argv[] = {"REPLCONF", "ACK", offset};
+  resp::Writer(connection.output).command(argv);
+  connection.output.erase(0, connection.stream->write_some(connection.output).count);  // The executor sends any rest.
+}
+
+bool PrimaryLink::expects_failover() const {
+  const Nanos silence = env_.clock.now() - heard_at_;
+  const bool is_lost = state() != LinkState::connected || connection_->ended_ahead || silence >= kPrimaryIsSilent;
+  return is_lost && silence < kFailoverIsLikely;
+}
+
+bool PrimaryLink::take_received_ahead() {
+  if (!connection_) return false;
+  Connection& connection = *connection_;
+  if (!connection.ahead.empty()) {
+    const size_t bytes = connection.ahead.size();
+    if (connection.input.size() < connection.end + bytes) connection.input.resize(connection.end + bytes);
+    connection.end += connection.ahead.copy(connection.input.data() + connection.end, bytes);
+    std::string().swap(connection.ahead);
+    connection.has_unprocessed = true;
+    env_.stats.net_repl_input_bytes += bytes;
+    machine_.stream_activity(heard_at_);
+  }
+  return connection.has_unprocessed || connection.ended_ahead;
+}
+
+// --- The stream.
 
 // Acknowledges the offset before the request itself, as Redis does. If the log is behind, acknowledges again once it is
 // synced, as a Redis primary does not say which of the two it waits for.

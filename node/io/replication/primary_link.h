@@ -85,6 +85,15 @@ class PrimaryLink {
   };
   void wait_for_disk(const DiskWaits& waits);
 
+  // --- During a slow read (stream_deputy.h).
+  bool is_of_voter() const { return env_.commits.promised() > 0 && env_.config.may_vote; }
+  // Another thread may call these two while the executor runs a read. The first takes what has arrived, acknowledges it
+  // if strict mode allows that, and returns the socket to wait for, or -1.
+  int receive_ahead();
+  bool expects_failover() const;
+  // The executor calls this before it uses the link again. It returns whether pause_ended() has anything to process.
+  bool take_received_ahead();
+
   LinkState state() const { return machine_.state(); }
   bool loading() const { return loading_; }
   const PrimaryLinkMachine& machine() const { return machine_; }
@@ -126,6 +135,7 @@ class PrimaryLink {
   void report_progress();
   void acknowledge_request(std::span<const std::string_view> argv);
   void acknowledge_batch();
+  void acknowledge_ahead(Connection& connection);
   void send(std::string bytes);
   void write(const std::shared_ptr<Connection>& connection);
   void payload_loaded(const HistoryPosition& position,
@@ -145,6 +155,7 @@ class PrimaryLink {
   bool asked_commit_ = false;            // strict mode: by the last acknowledgement
   std::optional<RunId> greeted_as_;      // strict mode: the copy of the data that the primary takes this for
   std::optional<int64_t> sync_awaited_;  // acknowledge again once the log is on disk up to this offset
+  Instant heard_at_;                     // the last bytes of the stream
   bool waits_for_memory_ = false;
   DiskWaits disk_waits_;
   PayloadSpool spool_;

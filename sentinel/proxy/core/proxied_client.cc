@@ -4,7 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/text.h"
 #include "common/link/client_id.h"
+#include "common/link/node_status.h"
 #include "common/resp/reply.h"
 #include "common/resp/request_parser.h"
 #include "common/resp/writer.h"
@@ -348,6 +350,7 @@ bool ProxiedClient::take_progress(const Frame& frame, Instant now) {
       notes_.erase(old);
     }
     if (note->command.empty()) continue;
+    if (note->key == link::kForeignCursorNote) foreign_cursor_ = parse_uint64(note->command).value_or(0);
     notes_.emplace(note->key, note->command);
     note_bytes_ += note->key.size() + note->command.size() + kNoteOverhead;
   }

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/link/delivery.h"
@@ -127,6 +128,8 @@ class ProxiedClient {
   bool is_named_by(const link::RunningNotice& notice) const;  // and that request is unanswered
   std::optional<link::Fingerprint> fingerprint_of(const link::RunningNotice& notice) const;
   bool enforce(std::vector<link::Fingerprint> requests);
+  // Returns the tag of another node's cursor if the client has just asked to continue a scan with it, and otherwise 0.
+  uint64_t take_foreign_cursor() { return std::exchange(foreign_cursor_, 0); }
 
   // --- Draining, and passing the client to another process.
   bool awaits_prompt_reply() const;  // its first unanswered request is complete, and is not a blocking command
@@ -167,6 +170,7 @@ class ProxiedClient {
   bool read_only_ = false;
   bool may_relay_ = true;
   bool pins_tracking_ = false;
+  uint64_t foreign_cursor_ = 0;
   bool accepted_ = false;   // the primary has answered the greeting, and frames follow
   bool raw_ = false;        // the frames have ended, and the rest is for the client
   bool site_link_ = false;  // The client is another site's primary, which expects to dial again.

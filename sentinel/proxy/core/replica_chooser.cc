@@ -158,6 +158,20 @@ std::optional<Endpoint> ReplicaChooser::rebalance(const Endpoint& address, Insta
   return target;
 }
 
+// A detached node is as good as any other only while the primary is down.
+std::optional<Endpoint> ReplicaChooser::owner_of_cursor(uint64_t tag, Instant now) const {
+  const auto best = choose(now);
+  if (!best) return std::nullopt;
+  const Standing worst = std::max(nodes_.at(*best).standing, Standing::primary);
+  for (const auto& [address, node] : nodes_) {
+    if (node.status && node.status->scan_tag == tag && node.standing <= worst && node.standing != Standing::busy &&
+        !refuses_clients(address, now)) {
+      return address;
+    }
+  }
+  return std::nullopt;
+}
+
 bool ReplicaChooser::refuses_clients(const Endpoint& address, Instant now) const {
   return is_within(nodes_.at(address).refused_at, kAfterRefusal, now);
 }

@@ -87,6 +87,8 @@ class ReplicaChooser {
   bool must_leave(const Endpoint& address, bool pinned, Instant now) const;
   // Returns the node to which a client that came at `placed_at` should move when that is convenient.
   std::optional<Endpoint> rebalance(const Endpoint& address, Instant placed_at, Instant now) const;
+  // Returns the node whose cursors have this tag, unless clients should avoid it.
+  std::optional<Endpoint> owner_of_cursor(uint64_t tag, Instant now) const;
   bool is_detached(const Endpoint& address) const { return nodes_.at(address).standing == Standing::detached; }
   bool refuses_clients(const Endpoint& address, Instant now) const;
   bool is_unsupported() const;  // by the whole group

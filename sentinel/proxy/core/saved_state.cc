@@ -174,6 +174,7 @@ void describe(Fields& field, link::NodeStatus& status) {
   field("former_id", status.former_id);
   field("offset", status.offset);
   field("zone", status.zone);
+  field("scan_tag", status.scan_tag);
 }
 
 void PrimaryProgress::describe(Fields& field) {

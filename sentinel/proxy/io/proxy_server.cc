@@ -142,6 +142,8 @@ void ProxyServer::read(Client& client) {
     client.core.collect_deliveries(deliveries_);
     deliveries_are_urgent_ = true;
   }
+  if (const uint64_t tag = client.core.take_foreign_cursor()) [[unlikely]]
+    reads_.follow_cursor(client, tag, now_);
   follow_state(client);
 }
 

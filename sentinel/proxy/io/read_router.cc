@@ -193,14 +193,23 @@ void ReadRouter::move_clients(Instant now) {
       if (!reader.linked) assign(reader, std::nullopt, now);
     } else if (chooser_.is_detached(*reader.node) ? client.core.can_change_node()
                                                   : moves_ < limit && client.core.is_movable()) {
-      const auto better = chooser_.rebalance(*reader.node, reader.placed_at, now);
-      if (!better) continue;
-      reader.linked = false;
-      detach(client, reader, now);
-      assign(reader, better, now - ReplicaChooser::kSettled);  // newer nodes have not been considered yet
-      ++moves_;
+      if (const auto better = chooser_.rebalance(*reader.node, reader.placed_at, now))
+        move(client, reader, *better, now);
     }
   }
+}
+
+void ReadRouter::follow_cursor(Client& client, uint64_t tag, Instant now) {
+  const auto reader = readers_.find(client.id);
+  if (reader == readers_.end() || !reader->second.linked || !client.core.is_movable()) return;
+  if (const auto node = chooser_.owner_of_cursor(tag, now)) move(client, reader->second, *node, now);
+}
+
+void ReadRouter::move(Client& client, Reader& reader, const Endpoint& node, Instant now) {
+  reader.linked = false;
+  detach(client, reader, now);
+  assign(reader, node, now - ReplicaChooser::kSettled);  // newer nodes have not been considered yet
+  ++moves_;
 }
 
 // The server then passes the client to enter(). It counts an interruption only if the reader is still `linked`.

@@ -25,7 +25,8 @@ class ReadRouter final : public Route {
   void admit(Instant now) {
     if (!readers_.empty()) admit_readers(now);
   }
-  void sweep(Instant now);  // call it regularly
+  void sweep(Instant now);                                        // call it regularly
+  void follow_cursor(Client& client, uint64_t tag, Instant now);  // moves it to the node that has begun its scan
   ReadFacts facts() const;
   const ReplicaChooser& chooser() const { return chooser_; }
 
@@ -74,6 +75,7 @@ class ReadRouter final : public Route {
   void assign(Reader& reader, const std::optional<Endpoint>& node, Instant now);
   void refused(Client& client);
   void move_clients(Instant now);
+  void move(Client& client, Reader& reader, const Endpoint& node, Instant now);
   void detach(Client& client, Reader& reader, Instant now);
   void take_notice(Target& target, const link::RunningNotice& notice);
   void notices_lost(Target& target, Loss loss);

@@ -78,6 +78,8 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   // The AOF fails at its next write, and so does the state file, until there is room again.
   void set_disk_full(bool full);
   void run_slow_command(Nanos duration);
+  void run_slow_read(Nanos duration) { running_->link.read_slowly(duration); }
+  void finish_slow_read() { running_->link.finish_read(); }
   // Runs the WaitMeter until this process ends. It is off at first, because its samples would slow down every history.
   void measure_waits();
   bool takes_writes();

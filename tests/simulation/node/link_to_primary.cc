@@ -68,12 +68,36 @@ void LinkToPrimary::opened() {
 }
 
 void LinkToPrimary::ended() {
+  finish_read();
   run([this](Instant now, LinkActions& actions) { machine_.connection_lost(now, "closed", actions); });
 }
 
 void LinkToPrimary::received(std::string_view bytes) {
   input_ += bytes;
-  process();
+  reads_slowly_ ? acknowledge_ahead() : process();
+}
+
+void LinkToPrimary::read_slowly(Nanos duration) {
+  if (!streaming() || std::exchange(reads_slowly_, true)) return;
+  node_.world().note("{} runs a read for {} ms", node_.name(), count_ms(duration));
+  node_.in_turn_after(duration, [this] { finish_read(); });
+}
+
+void LinkToPrimary::finish_read() {
+  if (std::exchange(reads_slowly_, false)) process();
+}
+
+void LinkToPrimary::acknowledge_ahead() {
+  machine_.stream_activity(node_.world().now());
+  const auto& upstream = machine_.upstream();
+  const int64_t received = node_.stream().offset() + static_cast<int64_t>(input_.size());
+  if (!upstream || upstream->kind != node::Upstream::Kind::primary || !node_.commits().acknowledges_ahead(received))
+    return;
+  const std::string offset = std::to_string(received);
+  const std::string_view argv[] = {"REPLCONF", "ACK", offset};
+  std::string bytes;
+  resp::Writer(bytes).command(argv);
+  node_.send(connection_, std::move(bytes));
 }
 
 // The primary sends only whole replies and commands.
@@ -146,6 +170,8 @@ void LinkToPrimary::perform(const action::Close&) {
   ++connect_number_;
   node_.world().sockets().close(std::exchange(connection_, 0), node_.host);
   input_.clear();
+  reads_slowly_ = false;
+  node_.commits().link_closed();
   asked_commit_ = false;
 }
 

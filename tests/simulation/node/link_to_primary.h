@@ -32,6 +32,9 @@ class LinkToPrimary {
   void retry_load_soon();
   void aof_synced() { acknowledge_batch(); }
   void end_turn();
+  // For this long, the stream is acknowledged without being applied. A real node would also delay the sentinels' commands.
+  void read_slowly(Nanos duration);
+  void finish_read();
 
   // Events of its connection.
   void opened();
@@ -58,6 +61,7 @@ class LinkToPrimary {
   void process();
   void execute(std::string_view raw, std::span<const std::string_view> argv);
   void acknowledge_batch();
+  void acknowledge_ahead();
   bool streaming() const { return machine_.state() == node::LinkState::connected; }
   std::optional<RunId> voter_id() const;
 
@@ -71,6 +75,7 @@ class LinkToPrimary {
   std::string input_, payload_;
   std::optional<RunId> greeted_as_;
   int64_t acknowledged_ = -1;
+  bool reads_slowly_ = false;
   bool asked_commit_ = false;
   uint64_t load_number_ = 0, connect_number_ = 0;  // a load or an attempt with a lower number has been cancelled
   Instant timer_at_ = Instant::max();

@@ -204,6 +204,7 @@ void StrictWorld::start(HoldfastNode& node) {
 // A node whose state file cannot be written may not know its last voter ID afterwards, and then needs an operator.
 void StrictWorld::crash_with_own_files(HoldfastNode& node, HoldfastNode::Crash how, Nanos down_for) {
   if (!node.is_strict_member() || node.disk().states.full) return;
+  node.finish_slow_read();  // Only writes that the node has applied can be declared lost.
   const Dataset before = node.entries();
   const bool is_kept = node.is_kept();
   restart(node, how, chance(0.3), down_for);
@@ -308,7 +309,12 @@ void StrictWorld::fail_over_on_busy_disks(SentinelProcess& leader) {
 void StrictWorld::one_fault() {
   HoldfastNode& node = *nodes_[random().below(nodes_.size())];
   SentinelProcess& sentinel = *sentinels_[random().below(sentinels_.size())];
-  switch (random().below(19)) {
+  switch (random().below(20)) {
+    case 19:
+      for (auto& each : nodes_) {
+        if (each->is_running(now()) && chance(0.7)) each->run_slow_read(between(50, 3000));
+      }
+      return;
     case 18:
       return fill_disk(node);
     case 17:

@@ -1,0 +1,49 @@
+// Stands in for the executor on the link to the primary while a voter runs a slow read. Its thread receives the stream and
+// acknowledges it, so that the primary's writes do not wait. The executor applies that part before it serves anyone else.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <mutex>
+#include <thread>
+
+#include "common/time/clock.h"
+#include "node/engine/read_escort.h"
+#include "node/io/replication/primary_link.h"
+
+namespace holdfast::node {
+
+class StreamDeputy final : public ReadEscort {
+ public:
+  // `catch_up` must later, from the event loop, make the link process its input and then call caught_up().
+  StreamDeputy(PrimaryLink& link, const Clock& clock, std::function<void()> catch_up);
+  ~StreamDeputy();
+  StreamDeputy(const StreamDeputy&) = delete;
+  StreamDeputy& operator=(const StreamDeputy&) = delete;
+
+  void caught_up() { catches_up_ = false; }
+
+  void begin_read() override;
+  void end_read() override;
+  void suspend() override;
+  void resume() override;
+  bool interrupts() const override;
+
+ private:
+  bool start_thread();
+  void run();
+
+  PrimaryLink& link_;
+  const Clock& clock_;
+  const std::function<void()> catch_up_;
+  std::mutex mutex_;                     // Whoever holds it may use the link.
+  std::unique_lock<std::mutex> held_;    // by the executor, except during a read
+  std::atomic<uint32_t> reads_ = 0;      // counts those that have begun
+  std::atomic<uint32_t> slow_read_ = 0;  // the number of the last one that may be interrupted
+  std::atomic<bool> escorts_ = false, stops_ = false;
+  bool has_received_ = false;
+  Instant start_again_;  // after the thread could not be started
+  std::thread thread_;
+};
+
+}  // namespace holdfast::node

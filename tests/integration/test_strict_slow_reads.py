@@ -1,0 +1,94 @@
+"""A slow read on a voter delays neither the primary's writes nor a failover, and costs no acknowledged write."""
+
+import contextlib
+from collections.abc import Iterator
+
+import pytest
+from failing_group import FailingGroup
+from harness import Server, Workspace, poll
+from proxies import PlainClient
+
+pytestmark = pytest.mark.ours
+
+ENDLESS = ["EVAL_RO", "redis.log(redis.LOG_WARNING, 'the read has begun') while true do end", 0]
+NEVER_BUSY = "busy-reply-threshold 0\n"
+
+
+@pytest.fixture
+def ends(space: Workspace) -> Iterator[contextlib.ExitStack]:
+    """Depends on `space`, so that it is closed while the servers still run."""
+    with contextlib.ExitStack() as stack:
+        yield stack
+
+
+def make_group(space: Workspace, conf: str) -> FailingGroup:
+    group = FailingGroup(space, True, node_conf=f'save ""\nappendonly yes\n{conf}')
+    group.wait_whole()
+    return group
+
+
+def begin_reads(nodes: list[Server], ends: contextlib.ExitStack) -> list[PlainClient]:
+    readers = [ends.enter_context(PlainClient(node.port)) for node in nodes]
+    for node, reader in zip(nodes, readers):
+        reader.send(ENDLESS)
+        poll(lambda node=node: "the read has begun" in node.log(), 30, "the read has begun")
+    return readers
+
+
+@pytest.mark.quick
+def test_writes_commit_during_reads_on_both_replicas_and_survive_a_failover(space: Workspace, ends: contextlib.ExitStack) -> None:
+    group = make_group(space, NEVER_BUSY)
+    readers = begin_reads(group.replicas(), ends)
+    with PlainClient(group.primary.port) as writer:
+        assert [writer("INCR n") for _ in range(100)] == list(range(1, 101))
+        assert [writer("MULTI"), writer("SET", "large", "v" * 3_000_000), writer("INCR n"), writer("EXEC")][-1] == ["OK", 101]
+    assert group.primary.info("replication")["strict_voters"] == 3
+    group.kill()
+    assert all("This read was interrupted" in reader.read() for reader in readers)
+    poll(lambda: group.primary.cli("INCR", "n") == "102", 30, "the new primary has every write")
+    assert group.primary.cli("STRLEN", "large") == "3000000" and group.primary.info("replication")["strict_loss_epoch"] == 0
+
+
+def test_the_next_request_sees_what_was_acknowledged_during_a_busy_script(space: Workspace, ends: contextlib.ExitStack) -> None:
+    group = make_group(space, "busy-reply-threshold 1\n")
+    replica = group.replicas()[0]
+    [reader] = begin_reads([replica], ends)
+    reader.send("GET n")
+    with PlainClient(group.primary.port) as writer:
+        assert [writer("SET n 1"), writer("WAIT 2 0")] == ["OK", 2]
+    assert replica.cli("SCRIPT", "KILL") == "OK"
+    assert "SCRIPT KILL" in reader.read() and reader.read() == "1"
+
+
+def test_a_voter_that_is_killed_during_a_read_loses_its_vote(space: Workspace, ends: contextlib.ExitStack) -> None:
+    group = make_group(space, NEVER_BUSY)
+    replica = group.replicas()[0]
+    voter = replica.info("replication")["strict_copy"]
+    begin_reads([replica], ends)
+    with PlainClient(group.primary.port) as writer:
+        assert [writer("SET n 1"), writer("WAIT 2 0")] == ["OK", 2]
+    replica.kill()
+    group.recover()
+    assert voter not in [node.info("replication")["strict_copy"] for node in group.nodes]
+    assert [node.cli("GET", "n") for node in group.nodes] == ["1"] * 3
+
+
+def test_a_voter_that_syncs_each_write_acknowledges_nothing_ahead(space: Workspace, ends: contextlib.ExitStack) -> None:
+    group = make_group(space, f"{NEVER_BUSY}appendfsync always\n")
+    [reader] = begin_reads(group.replicas()[:1], ends)
+    with PlainClient(group.primary.port) as writer:
+        assert [writer("SET n 1"), writer("WAIT 2 300")] == ["OK", 1]
+    group.primary.kill()
+    assert "This read was interrupted" in reader.read()
+
+
+def test_keys_is_interrupted_too(space: Workspace, ends: contextlib.ExitStack) -> None:
+    group = make_group(space, "")
+    with PlainClient(group.primary.port) as writer:
+        assert writer("EVAL", "for i = 1, 10000 do redis.call('SET', i .. string.rep('a', 2000), 1) end", 0) is None
+        assert writer("WAIT 2 0") == 2
+    reader = ends.enter_context(PlainClient(group.replicas()[0].port))
+    assert reader("DBSIZE") == 10000
+    reader.send(["KEYS", "*" + "?" * 1000 + "b"])
+    group.kill()
+    assert "This read was interrupted" in reader.read()
