@@ -19,7 +19,7 @@ constexpr size_t kKeptChannelBuffer = 256;
 }  // namespace
 
 TrunkEnd::~TrunkEnd() {
-  for (const auto& [id, channel] : channels_) resize_window(*channel, kInitialWindow);
+  for (const auto& [id, channel] : channels_) release(*channel);
 }
 
 // --- Channels.
@@ -47,7 +47,7 @@ void TrunkEnd::close(Channel& channel) {
   const ChannelId id = channel.id_;
   if (!channel.reset_) put_head(Kind::reset, id, 0);
   if (receiver_ == &channel) receiver_ = nullptr;
-  resize_window(channel, kInitialWindow);
+  release(channel);
   channels_.erase(id);
 }
 
@@ -151,6 +151,7 @@ Result<> TrunkEnd::take_control(Kind kind, Channel& channel, uint64_t value) {
 void TrunkEnd::take_data(Channel& channel, std::string_view bytes) {
   if (channel.read_ > channel.unread_bytes()) channel.input_.erase(0, std::exchange(channel.read_, 0));
   channel.input_ += bytes;
+  count_buffer(channel);
   channel.expected_ -= bytes.size();
   if (channel.listener != nullptr) channel.listener->readable();
 }
@@ -184,6 +185,16 @@ void TrunkEnd::grant(Channel& channel) {
 void TrunkEnd::resize_window(Channel& channel, size_t bytes) {
   budget_.used += bytes;
   budget_.used -= std::exchange(channel.window_, bytes);
+}
+
+void TrunkEnd::count_buffer(Channel& channel) {
+  const size_t bytes = channel.input_.capacity();
+  budget_.buffer_bytes += bytes - std::exchange(channel.counted_bytes_, bytes);
+}
+
+void TrunkEnd::release(Channel& channel) {
+  resize_window(channel, kInitialWindow);
+  budget_.buffer_bytes -= std::exchange(channel.counted_bytes_, 0);
 }
 
 // --- Output.
@@ -244,6 +255,7 @@ void TrunkEnd::sent(size_t count) {
 void TrunkEnd::tend() {
   for (const auto& [id, channel] : channels_) {
     if (channel->input_.empty() && channel->input_.capacity() > kKeptChannelBuffer) channel->input_.shrink_to_fit();
+    count_buffer(*channel);
     const bool needs_credit = std::exchange(channel->wrote_much_, false) || channel->has_priority;
     if (needs_credit || channel->reset_ || channel->credit_ <= kInitialWindow) continue;
     put_head(Kind::refund, id, std::exchange(channel->credit_, kInitialWindow) - kInitialWindow);

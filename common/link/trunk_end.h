@@ -23,6 +23,7 @@ inline constexpr std::string_view kTrunkVersion = "1";
 // Limits by how much the windows of a process's channels may exceed their initial size, in total.
 struct WindowBudget {
   uint64_t limit = 0, used = 0;
+  uint64_t buffer_bytes = 0;  // the memory that the channels' input takes now
 };
 
 class TrunkEnd {
@@ -67,7 +68,7 @@ class TrunkEnd {
 
     const ChannelId id_;
     std::string input_;
-    size_t read_ = 0;
+    size_t read_ = 0, counted_bytes_ = 0;
     // The peer may send `expected_` more bytes. Together with the unread ones, they never exceed the window.
     size_t window_ = kInitialWindow, expected_ = kInitialWindow;
     size_t wanted_ = 0;  // by the peer, beyond its credit
@@ -126,6 +127,8 @@ class TrunkEnd {
   void take_data(Channel& channel, std::string_view bytes);
   void grant(Channel& channel);
   void resize_window(Channel& channel, size_t bytes);
+  void count_buffer(Channel& channel);
+  void release(Channel& channel);
   bool takes_turn(Channel& channel, size_t bytes);
   void put_head(Kind kind, ChannelId channel, uint64_t value);
 

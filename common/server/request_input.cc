@@ -34,7 +34,7 @@ net::Transfer RequestInput::receive(ClientSocket& socket, Link* link) {
     return received;
   }
   // A direct connection needs no buffer while it can borrow from an I/O thread, so a link gets only what it needs.
-  if (link != nullptr && capacity_ < kMinBuffer && begin_ == end_) [[unlikely]] {
+  if (capacity_ < kMinBuffer && (link != nullptr || socket.is_channel()) && begin_ == end_) [[unlikely]] {
     std::array<char, kMinBuffer> chunks;
     const net::Transfer received = read(chunks);
     if (received.count > capacity_) use_buffer(std::bit_ceil(std::max(received.count, kMinLinkBuffer)));

@@ -141,6 +141,7 @@ bool Server::make_trunk(Session& session) {
 }
 
 size_t Server::trunk_count() const { return turn_->trunks().count(); }
+uint64_t Server::channel_buffer_bytes() const { return turn_->trunks().windows.buffer_bytes; }
 void Server::limit_channel_windows(uint64_t bytes) { turn_->trunks().windows.limit = bytes; }
 
 // A trunk with channels takes no place of its own, because they need no descriptors.

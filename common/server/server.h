@@ -87,6 +87,7 @@ class Server {
   // Detaches a TCP client in the same way, and then serves each channel that it opens as a client (common/trunk).
   bool make_trunk(Session& session);
   size_t trunk_count() const;
+  uint64_t channel_buffer_bytes() const;       // input that would be in the kernel if each channel were a socket
   void limit_channel_windows(uint64_t bytes);  // see link::WindowBudget
 
   // Sets io-threads, which counts the executor. Above 1, the other threads serve the clients' sockets. Clients that

@@ -387,7 +387,7 @@ LinkControl::Memory ProxyLinks::memory() const {
   constexpr size_t kLinkBytes = sizeof(LinkedClient) + 384, kEndedBytes = 48;
   return {.own = receipts_.memory_bytes() + flow_.memory_bytes() + subscribers_.messages().memory_bytes() +
                  snapshot_copies_.memory_bytes() + held_input_.memory_bytes() + links_.size() * kLinkBytes +
-                 ended_.size() * kEndedBytes + watches_.mirror().memory_bytes(),
+                 ended_.size() * kEndedBytes + watches_.mirror().memory_bytes() + node_.server().channel_buffer_bytes(),
           .backlog = has_replicated_ ? 0 : node_.replication().memory().backlog()};
 }
 

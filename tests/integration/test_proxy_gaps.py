@@ -1,7 +1,9 @@
 """A client of the proxy keeps its identity, and meets no gap or disconnect that a direct client would be spared."""
 
+import contextlib
 import os
 import pathlib
+import re
 import socket
 import ssl
 import struct
@@ -9,7 +11,7 @@ import time
 
 import pytest
 from certificates import Certificates
-from harness import Group, free_port, patience, poll
+from harness import Group, Server, free_port, patience, poll
 from proxies import PlainClient, proxy_metrics, start_proxy
 from proxy_site import NO_FILES, PASSWORD, Site
 from releases import PREVIOUS, V0_4, needs_previous, with_0_4
@@ -48,11 +50,25 @@ QUEUES = [  # The commands that wait for a job, add one, and take it without wai
 ]
 
 
-def has_unread_input(node, peer):
-    ends = [f"0100007F:{port:04X}" for port in (node.port, int(peer.rsplit(":", 1)[1]))]
-    rows = (line.split() for line in pathlib.Path("/proc/net/tcp").read_text().splitlines())
-    sockets = [row[1:5] for row in rows if sorted(row[1:3]) == sorted(ends)]
-    unread = any(local == ends[0] and int(queues.split(":")[1], 16) > 0 for local, _, _, queues in sockets)
+def tcp_sockets() -> list[list[str]]:
+    return [line.split() for line in pathlib.Path("/proc/net/tcp").read_text().splitlines()[1:]]
+
+
+def carriers_of(link: str, clients: str, proxy: Server) -> set[str]:
+    """Returns the proxy's end of the link's socket. For a channel, returns those of all sockets that are not clients of the node."""
+    files = set()
+    for path in pathlib.Path(f"/proc/{proxy.pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            files.add(os.readlink(path))
+    ports = {int(row[1].split(":")[1], 16) for row in tcp_sockets() if f"socket:[{row[9]}]" in files}
+    port = int(re.search(r" addr=\S+:(\d+)", link)[1])
+    ports = {port} if " fd=-1 " not in link else ports - {int(port) for port in re.findall(r" addr=\S+:(\d+) \S+ fd=\d", clients)}
+    return {f"0100007F:{port:04X}" for port in ports}
+
+
+def has_unread_input(node, carriers):
+    sockets = [row[1:5] for row in tcp_sockets() if row[1] == f"0100007F:{node.port:04X}" and row[2] in carriers]
+    unread = any(int(queues.split(":")[1], 16) > 0 for _, _, _, queues in sockets)
     return Verdict(None if unread else f"the link's sockets, with their states and queues, are {sockets}")
 
 
@@ -66,7 +82,7 @@ def test_a_job_goes_only_to_a_worker_that_is_still_there(space, tmp_path, thread
         wait, push, take = (command.format(q=number) for command in commands)
         with connect(node) as producer, connect(proxy) as worker:
             producer(f"XGROUP CREATE s{number} g $ MKSTREAM")
-            link = worker("CLIENT INFO").split()[1]
+            link = carriers_of(worker("CLIENT INFO"), producer("CLIENT LIST"), proxy)
             worker.send(wait)
             poll(lambda: "blocked_clients:1" in producer("INFO clients"), 30, "the worker waits")
             node.pause()

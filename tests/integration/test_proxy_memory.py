@@ -103,7 +103,8 @@ def test_a_small_maxmemory_does_not_limit_the_receipts(make_site):
 
 
 def test_pipelines_that_wait_for_the_proxy_evict_nothing(make_site):
-    site = make_site(CACHE + "io-threads 2\nrepl-backlog-size 1mb\n", cutter=True)
+    # On a trunk, the deaf cutter would also withhold the credit that the pipelines need.
+    site = make_site(CACHE + "io-threads 2\nrepl-backlog-size 1mb\n", proxy_conf="proxy-trunks 0\n", cutter=True)
     fill(site)
     # The I/O thread's read buffers count toward maxmemory, as for direct clients. Those of eight clients can fill the room.
     clients, count = [site.client() for _ in range(4)], 40_000

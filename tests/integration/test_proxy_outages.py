@@ -91,7 +91,7 @@ def test_the_node_closes_the_link_of_a_client_that_left_during_an_outage(space: 
     worker = site.client()
     worker.send("BLPOP jobs 0")
     site.wait_blocked()
-    site.cutter.hides_ends = True
+    site.cutter.hide_proxy()
     site.sentinel.switch(free_port())
     poll(lambda: proxy_metrics(site.proxy)["clients:held"] == 1, 30, "the worker is held")
     worker.close()

@@ -103,10 +103,11 @@ class BrokenNode(ThreadedServer):
     """Accepts a trunk, and answers its first segment with a credit for a channel that does not exist."""
 
     def serve(self, connection: socket.socket) -> None:
-        if connection.recv(1000) == encode("PROXY TRUNK 1"):
-            connection.sendall(b"+OK\r\n")
-            connection.recv(1000)
-            connection.sendall(head(CREDIT, 9999, 1))
+        if connection.recv(1000) != encode("PROXY TRUNK 1"):
+            return
+        connection.sendall(b"+OK\r\n")
+        connection.recv(1000)
+        connection.sendall(head(CREDIT, 9999, 1))
         while connection.recv(1000):
             pass
 

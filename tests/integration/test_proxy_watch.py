@@ -100,6 +100,7 @@ def test_a_restored_watch_continues_through_further_failovers(site: Site) -> Non
     in_multi = site.client("WATCH a", "MULTI", "INCR n")
     failover_command(site)
     assert [kept("PING"), changed("PING"), extended("WATCH c"), in_multi("INCR n")] == ["PONG", "PONG", "OK", "QUEUED"]
+    site.replicas[0].cli("CONFIG", "REWRITE")
     restart_replica(site)
     failover_command(site, lambda: site.direct("SET c 1"))
     assert changed("PING") == "PONG" and site.direct("SET b 1") == "OK"

@@ -45,8 +45,8 @@ def test_writes_commit_during_reads_on_both_replicas_and_survive_a_failover(spac
     assert group.primary.info("replication")["strict_voters"] == 3
     group.kill()
     assert all("This read was interrupted" in reader.read() for reader in readers)
-    poll(lambda: group.primary.cli("INCR", "n") == "102", 30, "the new primary has every write")
-    assert group.primary.cli("STRLEN", "large") == "3000000" and group.primary.info("replication")["strict_loss_epoch"] == 0
+    poll(lambda: group.primary.cli("INCR", "n") == "102\n", 30, "the new primary has every write")
+    assert group.primary.cli("STRLEN", "large") == "3000000\n" and group.primary.info("replication")["strict_loss_epoch"] == 0
 
 
 def test_the_next_request_sees_what_was_acknowledged_during_a_busy_script(space: Workspace, ends: contextlib.ExitStack) -> None:
@@ -56,7 +56,7 @@ def test_the_next_request_sees_what_was_acknowledged_during_a_busy_script(space:
     reader.send("GET n")
     with PlainClient(group.primary.port) as writer:
         assert [writer("SET n 1"), writer("WAIT 2 0")] == ["OK", 2]
-    assert replica.cli("SCRIPT", "KILL") == "OK"
+    assert replica.cli("SCRIPT", "KILL") == "OK\n"
     assert "SCRIPT KILL" in reader.read() and reader.read() == "1"
 
 
@@ -70,7 +70,7 @@ def test_a_voter_that_is_killed_during_a_read_loses_its_vote(space: Workspace, e
     replica.kill()
     group.recover()
     assert voter not in [node.info("replication")["strict_copy"] for node in group.nodes]
-    assert [node.cli("GET", "n") for node in group.nodes] == ["1"] * 3
+    assert [node.cli("GET", "n") for node in group.nodes] == ["1\n"] * 3
 
 
 def test_a_voter_that_syncs_each_write_acknowledges_nothing_ahead(space: Workspace, ends: contextlib.ExitStack) -> None:

@@ -163,13 +163,17 @@ class LinkCutter(ThreadedServer):
     def __init__(self, node_port):
         self.node_port, self.plan, self.was_cut = node_port, None, False
         self.deaf = False  # The bytes that the node sends on links are dropped.
-        self.hides_ends = False  # True: the node does not learn that the proxy has closed a link, as during a partition.
         self.passes_notices = True  # False: connections for PROXY WATCH are closed.
         self.narrow = False  # True: the node's socket fills up early, as on a slow network.
-        self._open, self._cutting = set(), threading.Lock()
+        self._open, self._hidden, self._cutting = set(), set(), threading.Lock()
         super().__init__()
 
+    def hide_proxy(self) -> None:
+        """As in a partition, the node learns nothing more of the open connections, not even that they have been closed."""
+        self._hidden = set(self._open)
+
     def cut_next(self, towards_node, after_bytes):
+        """Cuts the next link, or the trunk that carries it."""
         self.plan, self.was_cut = (towards_node, after_bytes), False
 
     def is_idle(self):
@@ -184,7 +188,8 @@ class LinkCutter(ThreadedServer):
 
     def serve(self, connection):
         towards_node, left = None, 0
-        is_link = connection.recv(100, socket.MSG_PEEK) != encode("PROXY WATCH")
+        greeting = connection.recv(100, socket.MSG_PEEK)
+        is_link, is_trunk = greeting != encode("PROXY WATCH"), greeting == encode("PROXY TRUNK 1")
         if is_link:
             (towards_node, left), self.plan = self.plan or (None, 0), None
         elif not self.passes_notices:
@@ -204,16 +209,18 @@ class LinkCutter(ThreadedServer):
                     for key, _ in selector.select():
                         if not (data := key.fileobj.recv(65536)):
                             return
+                        if is_trunk and self.plan:
+                            (towards_node, left), self.plan = self.plan, None
                         if towards_node == (key.data is node):
                             if len(data) > left:
                                 self.was_cut = True
                                 return key.data.sendall(data[:left])
                             left -= len(data)
-                        if key.data is node or not (self.deaf and is_link):
+                        if not (connection in self._hidden if key.data is node else self.deaf and is_link):
                             key.data.sendall(data)
             finally:
                 self._open.discard(connection)
-                while self.hides_ends and is_link and node.recv(65536):
+                while connection in self._hidden and is_link and node.recv(65536):
                     pass
 
 

@@ -100,6 +100,7 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   const node::RoleMachine& role() const { return running_->role; }
   const RunId& copy() const { return role().strict().copy(); }
   DataPosition position() const { return role().strict().position(); }
+  bool has_unapplied_stream() const { return running_->link.has_unapplied_stream(); }
   int64_t committed() const { return running_->committed; }
   const node::VoterList* list() const;  // null unless it is the running primary of an epoch
   // Returns where this voter would be after a power failure. Empty if it would restart as a new voter.

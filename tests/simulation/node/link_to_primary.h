@@ -35,6 +35,7 @@ class LinkToPrimary {
   // For this long, the stream is acknowledged without being applied. A real node would also delay the sentinels' commands.
   void read_slowly(Nanos duration);
   void finish_read();
+  bool has_unapplied_stream() const { return reads_slowly_ && !input_.empty(); }
 
   // Events of its connection.
   void opened();

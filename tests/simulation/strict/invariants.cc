@@ -32,7 +32,9 @@ void Invariants::check_copy(const HoldfastNode& node) {
     fail_(fmt::format("{} forgets a record that it has published", name));
   }
   if (last && (!copy.published || last->published.newer_than(*copy.published))) copy.published = last->published;
-  if (node.position() < copy.owed) {
+  // During a slow read, the rest is in the node's input. It must be applied before the node tells a sentinel its position.
+  const bool may_be_behind = node.has_unapplied_stream() && !node.role().strict().fenced();
+  if (node.position() < copy.owed && !may_be_behind) {
     fail_(fmt::format("{} has counted for {}, and is at {}", name, text_of(copy.owed), text_of(node.position())));
   }
   if (const auto kept = node.position_on_disk(); kept && *kept < copy.owed) {
