@@ -176,10 +176,14 @@ uint16_t Listener::port() const {
   return 0;
 }
 
-// With SO_REUSEADDR, another process could bind the port while this socket does not listen.
 void Listener::pause() {
   if (!path_.empty()) return;
   paused_ = true;
+  // Linux remembers the shutdown of a socket that does not listen, and would end the input of each later connection.
+  int listens = 0;
+  socklen_t size = sizeof listens;
+  if (::getsockopt(fd(), SOL_SOCKET, SO_ACCEPTCONN, &listens, &size) != 0 || listens == 0) return;
+  // With SO_REUSEADDR, another process could bind the port while this socket does not listen.
   if (::shutdown(fd(), SHUT_RD) == 0) set_address_reuse(fd(), false);
 }
 
