@@ -18,7 +18,7 @@ holdfast_library(common/metrics DEPENDS common/base LIBRARIES prometheus-cpp::co
 
 holdfast_unit(common_io ASIO)
 holdfast_library(common/net ASIO DEPENDS common/base common/time common/log common/resp LIBRARIES uring)
-holdfast_library(common/trunk ASIO DEPENDS common/base common/time common/log common/link common/net)
+holdfast_library(common/trunk ASIO DEPENDS common/base common/log common/link common/net)
 holdfast_library(common/tls ASIO DEPENDS common/base common/memory common/time common/log common/process common/config
                  common/net LIBRARIES OpenSSL::SSL)
 holdfast_library(common/http ASIO DEPENDS common/base common/memory common/time common/log common/process common/net

@@ -46,7 +46,7 @@ holdfast_library(sentinel/proxy DEPENDS common/base common/time common/config co
 holdfast_library(sentinel/proxy/takeover DEPENDS common/base common/time common/link common/net sentinel/proxy/core)
 holdfast_library(sentinel/proxy/io ASIO DEPENDS common/base common/time common/fs common/log common/access common/process
                  common/config common/net common/tls common/http common/server sentinel/start sentinel/proxy/core
-                 common/link common/trunk sentinel/model sentinel/proxy sentinel/proxy/takeover)
+                 common/resp common/link common/trunk sentinel/model sentinel/proxy sentinel/proxy/takeover)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-sentinel main.cc)

@@ -21,7 +21,7 @@ class SharedTransport : public Transport {
 
   // Also reports what has already arrived. `observer` may be null.
   virtual void report_to(Observer* observer) = 0;
-  // Returns whether input or its end has reached this host, but not read_some(). It can err on the side of true.
+  // Returns whether input or its end has reached this host, but not read_some().
   virtual bool has_unread_input() = 0;
   // From now on, what is written goes to the kernel immediately, instead of waiting for the other connections' output.
   virtual void write_through() = 0;

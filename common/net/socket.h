@@ -25,6 +25,7 @@ std::string peer_name(int fd);
 std::string local_name(int fd);
 bool peer_is_loopback(int fd);  // 127.0.0.0/8, ::1, or a unix socket
 bool peer_has_closed(int fd);   // even if some of its input is still unread
+size_t unread_bytes(int fd);
 
 // Makes a socket connect from this local address (bind-source-addr). If that fails, the system chooses the address, and
 // the log reports the failure once for as long as it lasts.

@@ -15,7 +15,7 @@ namespace {
 
 using link::TrunkEnd;
 
-constexpr int kTrunkReadsInTurn = 2;
+constexpr int kUnmeasuredReads = 2;  // Most turns need no more, and save the system call that measures the input.
 constexpr size_t kWorthNoCopy = 16 * 1024;  // Less is copied, so that it can share a system call.
 constexpr size_t kMaxDirectPieces = 64;
 
@@ -54,7 +54,10 @@ net::Transfer Channel::read_some(std::span<char> to) {
 }
 
 // A busy trunk always has unread bytes, so only reading them can show whether any are for this channel.
-bool Channel::has_unread_input() { return !trunk_->receive() || state_.unread_bytes() > 0 || state_.input_ended(); }
+bool Channel::has_unread_input() {
+  trunk_->receive();
+  return state_.unread_bytes() > 0 || state_.input_ended();
+}
 
 net::Transfer Channel::write_some(std::string_view bytes) {
   iovec piece{const_cast<char*>(bytes.data()), bytes.size()};  // NOLINT(cppcoreguidelines-pro-type-const-cast)
@@ -135,9 +138,14 @@ void Trunk::readable() {
   if (!std::exchange(to_read_, true)) trunks_.read_soon(*this);
 }
 
+// Reads all that has arrived so far, because a small request may be behind the uploads of other channels.
 bool Trunk::receive() {
-  for (int i = 0; i < kTrunkReadsInTurn && is_open(); ++i) {
+  size_t left = SIZE_MAX;
+  for (int reads = 0; is_open(); ++reads) {
+    if (reads == kUnmeasuredReads) left = net::unread_bytes(fd_);
+    if (left == 0) break;
     const net::Transfer received = stream_.read_some(trunks_.buffer_);
+    left -= std::min(left, received.count);
     unconfirmed_ = received.status == net::IoStatus::drained;
     if (received.is_over()) return close(), true;
     if (const auto taken = end_.receive({trunks_.buffer_.data(), received.count}); !taken) {
