@@ -27,6 +27,7 @@
 #include "node/engine/prefetcher.h"
 #include "node/engine/process_control.h"
 #include "node/engine/read_escort.h"
+#include "node/engine/read_only_links.h"
 #include "node/engine/redirections.h"
 #include "node/engine/replay_errors.h"
 #include "node/engine/site_control.h"
@@ -114,10 +115,15 @@ static bool waits_like_write(uint64_t flags, const MemoryBudget& budget) {
   return (flags & command::kWrite) != 0 || (script && (flags & command::kMayReplicate) != 0);
 }
 
-[[gnu::noinline]] void Node::run_escorted(Request& request) {
-  read_escort_->begin_read();
+[[gnu::noinline]] server::Outcome Node::run_escorted(Request& request) {
+  if (read_escort_->defers_reads()) {
+    server_->hold_until_unpaused(request.session);
+    return server::Outcome::retry_later;
+  }
+  read_escort_->begin_read(server_->now(), is_replica());
   ExecutionUnit(*this, request, false).run(request);
-  read_escort_->end_read();
+  read_escort_->end_read(server_->now());
+  return server::Outcome::done;
 }
 
 // Inlined into dispatch(), its only caller, to save every request a stack frame.
@@ -152,8 +158,10 @@ static bool waits_like_write(uint64_t flags, const MemoryBudget& budget) {
           evictor_->guard()->holds(session, waits_like_write(request.flags, evictor_->guard()->budget())))
         return server::Outcome::retry_later;
       const bool runs = !in_multi || request.spec().has(command::kNeverQueued);
-      if (runs && ReadEscort::is_needed_by(request) && read_escort_ != nullptr && is_replica() && !in_transaction())
-        return run_escorted(request), server::Outcome::done;
+      // A replica that is promoted still has the queue of the read port's clients.
+      if (runs && ReadEscort::is_needed_by(request) && read_escort_ != nullptr && !in_transaction() &&
+          (is_replica() || has_read_only_link(session)))
+        return run_escorted(request);
     }
   } else if (request.origin == Origin::primary) {
     activity_.serve_primary();

@@ -267,7 +267,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   server::Outcome dispatch(server::Session& session, std::span<const std::string_view> args, size_t number,
                            Origin origin);
   server::Outcome execute(Request& request);
-  void run_escorted(Request& request);
+  server::Outcome run_escorted(Request& request);
   // Returns Request::flags for a client's request: the row's, with those that a script or function declares, or with
   // those of the commands that EXEC will execute.
   uint64_t flags_of(const Request& request);

@@ -2,6 +2,7 @@
 // docs/internals/replica-reads.md. Executor thread only.
 #pragma once
 
+#include "common/time/clock.h"
 #include "node/engine/request.h"
 
 namespace holdfast::node {
@@ -18,8 +19,8 @@ class ReadEscort {
            (request.flags & (kWrite | kAdmin)) == 0 && !request.spec().has(kFast);
   }
 
-  virtual void begin_read() = 0;
-  virtual void end_read() = 0;
+  virtual void begin_read(Instant now, bool on_replica) = 0;  // A primary only limits the share of these reads.
+  virtual void end_read(Instant now) = 0;
   // A read that runs the event loop must do so between these calls. They do nothing outside of an escorted read.
   virtual void suspend() = 0;
   virtual void resume() = 0;
@@ -28,11 +29,13 @@ class ReadEscort {
 
   // Returns whether writes were acknowledged during the last read and are about to be applied. Clients wait for that.
   bool catches_up() const { return catches_up_; }
+  // Returns whether such reads have had their share of this turn. Further ones wait for the stream and the sentinels.
+  bool defers_reads() const { return defers_reads_; }
 
  protected:
   ~ReadEscort() = default;
 
-  bool catches_up_ = false;
+  bool catches_up_ = false, defers_reads_ = false;
 };
 
 }  // namespace holdfast::node

@@ -512,6 +512,7 @@ void NodeServer::end_turn() {
   // A replica never pauses, because the clients of its primary may be waiting for its acknowledgements.
   server_.settings.max_turn_interval = Micros(node_.is_replica() ? 0 : options_.batch_max_delay_us);
   node_.end_turn();
+  deputy_.end_turn();
   links_.end_turn();
   const Nanos site_time = sites_.end_turn();
   persistence_.flush_aof();

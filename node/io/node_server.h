@@ -121,7 +121,7 @@ class NodeServer {
   server::Server server_;
   server::AclFile acl_file_;
   PulseThread pulse_thread_;
-  StreamDeputy deputy_{replication_.primary_link(), clock_, [this] { process_.run_soon([this] { catch_up(); }); }};
+  StreamDeputy deputy_{io_, replication_.primary_link(), clock_, [this] { process_.run_soon([this] { catch_up(); }); }};
   PulseDriver pulses_{node_, pulse_thread_};
   ProxyWatchers proxy_watchers_{pulse_thread_, links_.running()};
   BackgroundDriver background_;

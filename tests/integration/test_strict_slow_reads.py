@@ -5,13 +5,16 @@ from collections.abc import Iterator
 
 import pytest
 from failing_group import FailingGroup
-from harness import Server, Workspace, poll
-from proxies import PlainClient
+from harness import Group, Server, Workspace, free_port, poll
+from proxies import PlainClient, start_proxy
 
 pytestmark = pytest.mark.ours
 
 ENDLESS = ["EVAL_RO", "redis.log(redis.LOG_WARNING, 'the read has begun') while true do end", 0]
 NEVER_BUSY = "busy-reply-threshold 0\n"
+FILL_SET = ["EVAL", "for i = 1, 100000 do redis.call('SADD', 's', 'm' .. i) end", 0]
+READS = 10_000
+SERIES = b"SINTERCARD 2 s s\r\n" * READS  # Each takes a few milliseconds.
 
 
 @pytest.fixture
@@ -92,3 +95,35 @@ def test_keys_is_interrupted_too(space: Workspace, ends: contextlib.ExitStack) -
     reader.send(["KEYS", "*" + "?" * 1000 + "b"])
     group.kill()
     assert "This read was interrupted" in reader.read()
+
+
+def finished_reads(node: Server) -> int:
+    return node.info("commandstats").get("cmdstat_sintercard", {"calls": 0})["calls"]
+
+
+def test_a_long_series_of_short_reads_delays_neither_writes_nor_a_failover(space: Workspace, ends: contextlib.ExitStack) -> None:
+    group = make_group(space, "")
+    replicas = group.replicas()
+    with PlainClient(group.primary.port) as writer:
+        assert writer(*FILL_SET) is None and writer("WAIT 2 0") == 2
+        for replica in replicas:
+            ends.enter_context(PlainClient(replica.port)).socket.sendall(SERIES)
+        assert [writer("INCR n") for _ in range(20)] == list(range(1, 21))
+    assert group.primary.info("replication")["strict_voters"] == 3
+    group.kill()
+    poll(lambda: group.primary.cli("INCR", "n") == "21\n", 30, "the new primary has every write")
+    assert all(0 < finished_reads(replica) < READS for replica in replicas)
+
+
+def test_the_read_port_takes_turns_with_writes_on_a_primary(space: Workspace, ends: contextlib.ExitStack) -> None:
+    group, port = Group(space, strict=True, node_conf="appendonly yes\nrepl-diskless-sync-delay 0\n"), free_port()
+    for replica in group.nodes[1:]:
+        replica.kill()
+    poll(lambda: group.primary.info("replication")["strict_state"] == "alone", 30, "only the primary can serve reads")
+    start_proxy(space, group, f"proxy-read-port {port}\n")
+    with PlainClient(group.primary.port) as writer:
+        assert writer(*FILL_SET) is None
+        ends.enter_context(PlainClient(port)).socket.sendall(SERIES)
+        poll(lambda: finished_reads(group.primary) > 0, 30, "the reads have begun")
+        assert [writer("INCR n") for _ in range(20)] == list(range(1, 21))
+    assert finished_reads(group.primary) < READS

@@ -526,6 +526,7 @@ int PrimaryLink::receive_ahead() {
   if (is_full || waits_for_disk() || waits_for_memory_ || !connection.long_arguments.empty() ||
       connection.long_arguments.receiving()) {
     heard_at_ = env_.clock.now();  // The silence is not the primary's.
+    connection.ended_ahead = net::peer_has_closed(connection.stream->fd());
     return -1;
   }
   std::array<char, kProgressStep> buffer;

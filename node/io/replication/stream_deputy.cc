@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <pthread.h>
 
+#include <algorithm>
 #include <csignal>
 #include <utility>
 
@@ -15,13 +16,14 @@ namespace holdfast::node {
 namespace {
 
 constexpr Millis kDeputyLook{10};  // The thread takes over once it has seen the same read twice.
-constexpr Millis kInterruptAfter{250};
+constexpr Millis kReadTimeInTurn{10}, kInterruptAfter{250};
 constexpr Seconds kDeputySleepsAfter{1}, kDeputyRetry{10};
 
 }  // namespace
 
-StreamDeputy::StreamDeputy(PrimaryLink& link, const Clock& clock, std::function<void()> catch_up)
-    : link_(link), clock_(clock), catch_up_(std::move(catch_up)), held_(mutex_) {}
+StreamDeputy::StreamDeputy(boost::asio::io_context& io, PrimaryLink& link, const Clock& clock,
+                           std::function<void()> catch_up)
+    : link_(link), clock_(clock), catch_up_(std::move(catch_up)), held_(mutex_), deferral_(io) {}
 
 StreamDeputy::~StreamDeputy() {
   stops_ = true;
@@ -39,8 +41,10 @@ bool StreamDeputy::start_thread() {
   return false;
 }
 
-void StreamDeputy::begin_read() {
-  if (!link_.is_of_voter() || (!thread_.joinable() && !start_thread())) return;
+void StreamDeputy::begin_read(Instant now, bool on_replica) {
+  if (!link_.is_of_voter()) return;
+  if (!reading_since_) reading_since_ = now;
+  if (!on_replica || (!thread_.joinable() && !start_thread())) return;
   escorts_.store(true, std::memory_order_relaxed);
   ++reads_;
   reads_.notify_one();
@@ -57,12 +61,22 @@ void StreamDeputy::resume() {
   if (escorts_) held_.unlock();
 }
 
-void StreamDeputy::end_read() {
+void StreamDeputy::end_read(Instant now) {
   suspend();
   escorts_.store(false, std::memory_order_relaxed);
+  if (reading_since_ && now - *reading_since_ >= kReadTimeInTurn) defer_reads(now - *reading_since_);
   if (!std::exchange(has_received_, false)) return;
   catches_up_ = true;
   catch_up_();
+}
+
+// A failover takes several round trips, which should not each wait for a read.
+void StreamDeputy::defer_reads(Nanos read_for) {
+  defers_reads_ = true;
+  deferral_.start(link_.expects_failover() ? std::min<Nanos>(read_for, kInterruptAfter) : Nanos(0), [this] {
+    defers_reads_ = false;
+    catch_up_();
+  });
 }
 
 bool StreamDeputy::interrupts() const { return escorts_ && slow_read_ == reads_; }
