@@ -146,6 +146,35 @@ def test_a_node_that_returns_empty_from_a_power_cut_is_not_waited_for(space: Wor
         assert safe and not writer.take_lost().keys() & safe
 
 
+def test_a_node_that_has_copied_the_unconfirmed_primary_is_not_waited_for(space: Workspace) -> None:
+    with written_group(space) as (group, writer):
+        primary = group.machine_of(group.wait_primary())
+        wiped, late = (machine for machine in group.machines if machine is not primary)
+        writer.wait_write(time.time() + 2.5)
+        group.cut_power(group.machines, settled=True)
+        shutil.rmtree(wiped.node.folder / "appendonlydir")
+        (wiped.node.folder / "dump.rdb").unlink()
+        group.boot([primary, wiped])
+        poll(lambda: wiped.node.info()["master_link_status"] == "up", 60, "the empty node has synced")
+        group.boot([late])
+        writer.wait_write(time.time())
+
+
+def test_restarted_sentinels_give_advice_if_only_one_node_is_back(space: Workspace) -> None:
+    with written_group(space) as (group, writer):
+        writer.wait_write(time.time() + 2.5)
+        survivor = group.machine_of(group.replicas()[0])
+        group.cut_power(group.machines, settled=True)
+        for machine in group.machines:
+            machine.node.host.plug()
+            machine.sentinel.start()
+        survivor.node.start()
+        advice = poll(lambda: re.search(r"SENTINEL FAILOVER \S+ TO [\d.]+ \d+ ACCEPT-LOSS", group.status(survivor)), 60, "the status has advice", 0.2)
+        with survivor.sentinel.client() as client:
+            assert client.execute_command(*advice[0].split())
+        writer.wait_write(time.time())
+
+
 def test_restarted_sentinels_promote_the_last_voter_although_most_nodes_are_down(space: Workspace) -> None:
     with written_group(space) as (group, writer):
         primary = group.machine_of(group.wait_primary())

@@ -29,7 +29,12 @@ bool may_find_more_data(const MonitoredPrimary& p, const GroupRecord& record) {
   bool may_find = !has_all_nodes(p) || 1 + p.replicas.size() < record.voters.size();
   for_each_member(p, [&](const Node& node) {
     if (!reports_voter_id(node) || !node.affiliation.is_member() || record.has_voter(node.info.strict->copy)) return;
-    may_find |= node.info.keys > 0;
+    bool adds_nothing = node.info.keys == 0;
+    for_each_member(p, [&](const Node& voter) {
+      if (can_be_fenced(voter) && record.has_voter(voter.info.strict->copy))
+        adds_nothing |= has_writes_of(voter.info, node.info);
+    });
+    may_find |= !adds_nothing;
   });
   return may_find;
 }
@@ -40,15 +45,27 @@ PossibleLoss reported_loss(const MonitoredPrimary& p) {
   for_each_member(p, [&](const Node& node) {
     if (reports_voter_id(node)) loss = combined(loss, node.info.strict->loss);
   });
+  const GroupRecord* record = newest_known_record(p);
+  if (record == nullptr || Epoch{loss.epoch} <= p.strict->loss_told) return loss;
+  const auto is_voter = [&](const RunId& id) { return record->has_voter(id); };
   for_each_member(p, [&](const Node& node) {
     if (!reports_voter_id(node) || node.info.strict->former_copies.empty()) return;
-    if (node.info.strict->position.epoch < loss.epoch && Epoch{loss.epoch} > p.strict->loss_told)
-      loss.since = std::min(loss.since, node.info.strict->complete_until);
+    const StrictInfo& info = *node.info.strict;
+    if (info.position.epoch < loss.epoch && (is_voter(info.copy) || std::ranges::any_of(info.former_copies, is_voter)))
+      loss.since = std::min(loss.since, info.complete_until);
   });
   return loss;
 }
 
 }  // namespace
+
+bool has_writes_of(const NodeInfo& own, const NodeInfo& other) {
+  if (own.strict && other.strict && own.strict->position.epoch > 0 && other.strict->position.epoch > 0)
+    return own.strict->position >= other.strict->position;
+  if (!own.member || !other.member) return false;
+  const History& theirs = other.member->identity.history;
+  return (other.keys == 0 && theirs.written == 0) || own.member->identity.history.descends_from(theirs);
+}
 
 bool has_all_nodes(const MonitoredPrimary& p) {
   size_t loaded = 0, known = 0;

@@ -19,6 +19,9 @@ struct Recovery {
   std::optional<Instant> time;  // It is empty if the recovery needs more nodes, or an operator.
 };
 
+// Compares the positions of two nodes, or their histories if one of them has no position.
+bool has_writes_of(const NodeInfo& own, const NodeInfo& other);
+
 // Returns whether every node of the group replies and has loaded its data.
 bool has_all_nodes(const MonitoredPrimary& p);
 

@@ -15,16 +15,9 @@ namespace holdfast::sentinel {
 
 namespace {
 
-bool has_writes_of(const NodeInfo& own, const NodeInfo& other) {
-  const History& theirs = other.member->identity.history;
-  return (other.keys == 0 && theirs.written == 0) || own.member->identity.history.descends_from(theirs);
-}
-
 // A node without an AOF loses its position in a crash, and offsets alone would favor a replaced primary with uncommitted
 // writes.
 bool is_as_new_as(const NodeInfo& own, const NodeInfo& other) {
-  if (own.strict && other.strict && own.strict->position.epoch > 0 && other.strict->position.epoch > 0)
-    return own.strict->position >= other.strict->position;
   return has_writes_of(own, other) ||
          (!has_writes_of(other, own) && own.member->identity.epoch > other.member->identity.epoch);
 }

@@ -6,7 +6,6 @@
 
 #include "common/quorum/majority.h"
 #include "sentinel/core/failover/primary_switch.h"
-#include "sentinel/core/failover/recovery.h"
 #include "sentinel/core/joining/presence.h"
 #include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/monitored/strict_copies.h"
@@ -227,8 +226,7 @@ std::string Joining::why_not_ready(const Step& step, const MonitoredPrimary& p, 
     // A node that has an ID and is not admitted yet may be the one with the data.
     const bool admitted = present_nodes(p, step.now).size() == nodes.size();
     // In strict mode, the record says which nodes are enough.
-    const bool has_voters = p.group.id && p.is_strict() && !recovery_of(p, *p.strict->record);
-    reason = has_voters ? "" : why_no_election(p.group.id, nodes, size_, !p.joined->is_searching);
+    reason = p.group.id && p.is_strict() ? "" : why_no_election(p.group.id, nodes, size_, !p.joined->is_searching);
     if (reason.empty() && !admitted) reason = "a node has just been found";
     if (reason.empty() && p.joined->is_searching) reason = "the search for the primary is not over";
   }

@@ -126,7 +126,6 @@ def free_port():
     raise Failure("no free port")
 
 
-@functools.cache
 def erase_boot_memory(folder: pathlib.Path) -> None:
     """Removes what a reboot would remove of the killed node in this directory, so that it cannot keep its vote."""
     facts = folder.stat()
@@ -134,6 +133,7 @@ def erase_boot_memory(folder: pathlib.Path) -> None:
         page.unlink()
 
 
+@functools.cache
 def public_copy(program: str) -> str:
     """Returns a copy of a program that any user can run. The checkout may be in a private home directory."""
     directory = tempfile.mkdtemp(prefix="holdfast-programs-")

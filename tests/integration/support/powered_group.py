@@ -113,8 +113,11 @@ class PoweredGroup(FaultGroup):
             argv = [self.space.binary("sentinel"), "--status", "127.0.0.1:26379"]
             return subprocess.run(argv, capture_output=True, text=True, timeout=patience(20), check=False).stdout
 
-    def cut_power(self, machines: list[Machine], rng: random.Random | None = None) -> set[int]:
-        """Stops the machines at one instant, and tells nobody. Returns the writes that their nodes had synced."""
+    def cut_power(self, machines: list[Machine], rng: random.Random | None = None, settled: bool = False) -> set[int]:
+        """Stops the machines at one instant, and tells nobody. Returns the writes that their nodes had synced.
+
+        If the group has `settled`, the kernel has written back the files of its sentinels.
+        """
         members = [member for machine in machines for member in machine.members]
         for member in members:
             member.process.pause()
@@ -122,7 +125,7 @@ class PoweredGroup(FaultGroup):
             machine.node.host.unplug()
         for member in members:
             member.process.kill()
-        return set().union(*(member.lose_power(rng) for member in members))
+        return set().union(*(member.lose_power(rng) for member in members if member.role == "node" or not settled))
 
     @staticmethod
     def boot(machines: list[Machine]) -> None:

@@ -84,6 +84,17 @@ TEST_F(StrictRecovery, ANodeThatHasLostItsFilesIsNotWaitedFor) {
   EXPECT_EQ(current(), kReplica2);
 }
 
+TEST_F(StrictRecovery, ANodeWithOlderDataIsNotWaitedFor) {
+  replicas_come_back();
+  come_back(kPrimary, '4', {4, 960}, id('9'));
+  run_for(10s);
+  EXPECT_FALSE(has_elected());
+  nodes[kPrimary].position = {4, 940};
+  tell();
+  ASSERT_TRUE(run_until([&] { return has_elected(); }, 2s));
+  EXPECT_EQ(current(), kReplica2);
+}
+
 TEST(PossibleLoss, ALaterOneIncludesAnEarlierOneThatIsStillShown) {
   constexpr int64_t kTime = 1'700'000'000;
   const PossibleLoss first{5, kTime - 9, kTime};
@@ -158,6 +169,20 @@ TEST_F(StrictRecovery, EachPossibleLossIsAnnouncedOnce) {
   EXPECT_EQ(describe(core.view("mymaster", now)->strict->loss),
             "Writes since 1970-01-02 00:00:00 UTC may have been lost in a crash of several nodes, from which the group "
             "recovered at 1970-01-02 01:01:00 UTC");
+}
+
+TEST_F(StrictRecovery, ALossDoesNotDateFromTheCrashOfANodeThatWasNoVoter) {
+  replicas_come_back();
+  come_back(kPrimary, '4', {3, 100}, id('9'));
+  ASSERT_TRUE(run_until([&] { return has_elected(); }, 2s));
+  nodes[kReplica1].identity.clear();
+  tell();
+  run_for(10s);
+  nodes[kReplica2].identity = fmt::format(
+      "strict_loss_epoch:{}\r\nstrict_loss_since:90000\r\nstrict_loss_time:90060\r\n", nodes[kReplica2].promised);
+  tell();
+  run_for(10s);
+  EXPECT_EQ(core.view("mymaster", now)->strict->loss.since, 90000);
 }
 
 }  // namespace
