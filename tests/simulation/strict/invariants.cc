@@ -90,10 +90,11 @@ void Invariants::counts(const RunId& id, const HoldfastNode& primary, int64_t of
 // --- Primaries.
 
 void Invariants::begins(const HoldfastNode& primary, const DataPosition& position, const GroupRecord& record,
-                        const DataPosition& at) {
+                        const DataPosition& at, bool is_newest_of_all) {
   const uint64_t epoch = record.epoch;
   if (epochs_.contains(epoch)) return fail_(fmt::format("epoch {} has two primaries", epoch));
-  for (const auto& [earlier, facts] : epochs_) {  // a late order may begin an epoch behind a later one
+  for (auto& [earlier, facts] : epochs_) {  // a late order may begin an epoch behind a later one
+    facts.is_lost |= earlier < epoch && !std::ranges::binary_search(primary.entries(), earlier, {}, &Entry::epoch);
     if (earlier < epoch && !has_committed(primary.entries(), facts.committed)) {
       return fail_(fmt::format("epoch {} lacks what was committed in epoch {}", epoch, earlier));
     }
@@ -106,13 +107,13 @@ void Invariants::begins(const HoldfastNode& primary, const DataPosition& positio
   if (static_cast<size_t>(covered) < fences_needed(record.voters.size())) {
     fail_(fmt::format("epoch {} begins with the data of only {} fenced voters", epoch, covered));
   }
-  check_voters(record, position, primary.world().now());
+  check_voters(record, position, is_newest_of_all, primary.world().now());
   in_force(record);
   epochs_[epoch].began_with = primary.entries();
 }
 
 void Invariants::check_recovery(const GroupRecord& record, const GroupRecord& former, const DataPosition& position,
-                                Instant now) {
+                                bool is_newest_of_all, Instant now) {
   ++recoveries_;
   bool has_all = true, has_waited = false;
   for (const RunId& voter : record.voters) {
@@ -122,10 +123,12 @@ void Invariants::check_recovery(const GroupRecord& record, const GroupRecord& fo
     if (copy.fenced.contains(record.epoch) && copy.fenced.at(record.epoch) > position)
       fail_(fmt::format("the recovery in epoch {} passes over newer data", record.epoch));
   }
-  if (!has_all && !has_waited) fail_(fmt::format("the recovery in epoch {} has not waited for a voter", record.epoch));
+  if (!has_all && !has_waited && !is_newest_of_all)
+    fail_(fmt::format("the recovery in epoch {} has not waited for a voter", record.epoch));
 }
 
-void Invariants::check_voters(const GroupRecord& record, const DataPosition& position, Instant now) {
+void Invariants::check_voters(const GroupRecord& record, const DataPosition& position, bool is_newest_of_all,
+                              Instant now) {
   const uint64_t epoch = record.epoch;
   // The voters may have been fenced in an earlier epoch, whose leader did not finish.
   const auto is_in_sync = [&](const RunId& voter) {
@@ -139,7 +142,7 @@ void Invariants::check_voters(const GroupRecord& record, const DataPosition& pos
   if (record.generation != epoch) {
     const GroupRecord* former = predecessor_of(record);
     if (former == nullptr) return fail_(fmt::format("epoch {} has the voters of an old record", epoch));
-    if (former->voters != record.voters) check_recovery(record, *former, position, now);
+    if (former->voters != record.voters) check_recovery(record, *former, position, is_newest_of_all, now);
     return;
   }
   const auto earlier = std::make_reverse_iterator(records_.lower_bound(version_of(record)));
@@ -220,7 +223,11 @@ uint64_t Invariants::newest_epoch_with_commits() const {
 }
 
 void Invariants::confirms(const HoldfastNode& node, uint64_t epoch, uint64_t newest) {
-  if (epoch < newest)
+  // A recovery may since have lost all of a later epoch, and the group then continues from this data after all.
+  const auto outdates = [&](const auto& later) {
+    return later.first > epoch && later.first <= newest && later.second.committed_offset > 0 && !later.second.is_lost;
+  };
+  if (std::ranges::any_of(epochs_, outdates))
     fail_(fmt::format("{} acknowledges a write on the outdated data of epoch {}", node.name(), epoch));
 }
 

@@ -52,8 +52,9 @@ class Invariants {
 
   // --- Primaries.
   // Call before the marker is added to the dataset. The primary was at `position`, and its leader believed it to be `at`.
+  // `is_newest_of_all` means that every node is running, and none has newer data.
   void begins(const HoldfastNode& primary, const DataPosition& position, const GroupRecord& record,
-              const DataPosition& at);
+              const DataPosition& at, bool is_newest_of_all);
   void commits(const HoldfastNode& primary, int64_t offset);
   void publishes(const HoldfastNode& primary);
   void in_force(const GroupRecord& record);
@@ -87,6 +88,7 @@ class Invariants {
   struct Epoch {
     Dataset began_with, committed;
     int64_t committed_offset = 0;
+    bool is_lost = false;  // A later primary has none of its entries.
   };
   struct Saved {
     GroupRecord record;
@@ -99,8 +101,9 @@ class Invariants {
   bool has_majority(const GroupRecord& record) const;
   bool has_committed(const Dataset& data, const Dataset& committed) const;
   const GroupRecord* predecessor_of(const GroupRecord& record);
-  void check_recovery(const GroupRecord& record, const GroupRecord& former, const DataPosition& position, Instant now);
-  void check_voters(const GroupRecord& record, const DataPosition& position, Instant now);
+  void check_recovery(const GroupRecord& record, const GroupRecord& former, const DataPosition& position,
+                      bool is_newest_of_all, Instant now);
+  void check_voters(const GroupRecord& record, const DataPosition& position, bool is_newest_of_all, Instant now);
   void check_held(const HoldfastNode& primary, const GroupRecord& record, int64_t offset);
 
   std::function<void(const std::string&)> fail_;

@@ -124,7 +124,12 @@ void StrictWorld::begins(const HoldfastNode& primary, const DataPosition& positi
   note("{} begins epoch {} with {} entries", name_of(primary), order.epoch, primary.entries().size());
   ++outcome_.epochs;
   if (order.record.generation == order.epoch) ++outcome_.rebuilds;
-  invariants_.begins(primary, position, order.record, order.at);
+  const bool is_newest_of_all = std::ranges::all_of(nodes_, [&](const auto& node) {
+    if (node->is_stranger() || node.get() == &primary) return true;
+    return node->is_strict_member() && (begins_with(primary.entries(), node->entries()) ||
+                                        (node->position().epoch > 0 && node->position() <= position));
+  });
+  invariants_.begins(primary, position, order.record, order.at, is_newest_of_all);
   if (!std::exchange(stops_successor_, false) || !faulty_time_) return;
   events().after(between(0, 100), [this, &successor = node(primary.host)] {
     if (!faulty_time_) return;
@@ -203,7 +208,7 @@ void StrictWorld::start(HoldfastNode& node) {
 
 // A node whose state file cannot be written may not know its last voter ID afterwards, and then needs an operator.
 void StrictWorld::crash_with_own_files(HoldfastNode& node, HoldfastNode::Crash how, Nanos down_for) {
-  if (!node.is_strict_member() || node.disk().states.full) return;
+  if (!node.is_strict_member() || node.disk().states.full || now() < state_is_saved_at_[node.host]) return;
   node.finish_slow_read();  // Only writes that the node has applied can be declared lost.
   const Dataset before = node.entries();
   const bool is_kept = node.is_kept();
@@ -236,7 +241,10 @@ void StrictWorld::fill_disk(HoldfastNode& node) {
   if (!shape_.logs || node.is_stranger() || shape_.operations != Operations::none) return;
   note("the disk of {} is full", node.name());
   node.set_disk_full(true);
-  events().after(between(100, 8000), [&node] { node.set_disk_full(false); });
+  events().after(between(100, 8000), [this, &node] {
+    node.set_disk_full(false);
+    state_is_saved_at_[node.host] = now() + Seconds(1);
+  });
 }
 
 // The power may fail just before or just after a promotion, and the command then reaches the next process as well.

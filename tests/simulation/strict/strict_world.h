@@ -128,6 +128,7 @@ class StrictWorld final : public NodeWorld {
   double crash_on_save_ = 0;
   uint64_t writes_ = 0;
   Invariants invariants_{[this](const std::string& text) { fail(text); }};
+  std::map<size_t, Instant> state_is_saved_at_;                      // by host, after its disk has been full
   std::map<size_t, GroupRecord> records_;                            // sentinel -> the newest it has saved
   std::map<size_t, std::map<std::string, std::string>> lost_files_;  // by sentinel and path
   std::map<size_t, Versions> versions_;                              // of each primary's records, after its last turn
