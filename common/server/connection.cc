@@ -104,6 +104,7 @@ void Connection::read_on(net::Transfer received, int reads) {
 
 // Closes the connection, but first sends the remaining replies: the client may have closed only its own direction.
 void Connection::end_of_input() {
+  if (deferred && link_ == nullptr) return;  // execute_rest() finds the end again.
   if ((output_bytes() == 0 && !socket_.is_full()) || link_ != nullptr || type == ClientType::replica) return drop();
   input_ended_ = true;
   full_since_ = server_.now();

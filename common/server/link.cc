@@ -152,7 +152,7 @@ void Link::end_batch() {
   // A delayed request may still take this node down, so the proxy must not learn that the node has survived it.
   if (!connection_.held_ || !awaits_other_clients()) end_.stopped(!connection_.suspended);
   // As on a direct connection, requests that are still waiting when the client leaves are not executed.
-  if (end_.input_ended() && !end_.waits_for_proxy()) return connection_.close_after_reply();
+  if (end_.input_ended() && !end_.waits_for_proxy() && !connection_.deferred) return connection_.close_after_reply();
   if (end_.has_news()) connection_.turn_.flush_soon(connection_);
 }
 

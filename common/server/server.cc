@@ -318,6 +318,22 @@ void Server::hold_until_unpaused(Session& session) {
   held_by_pause_.push_back(session.id);
 }
 
+void Server::defer(Session& session) {
+  session.deferred = true;
+  deferred_.push_back(session.id);
+}
+
+void Server::release_deferred(uint64_t last) {
+  std::vector<uint64_t> ids = std::exchange(deferred_, {});
+  if (std::erase(ids, last) > 0) ids.push_back(last);
+  for (const uint64_t id : ids) {
+    Session* session = find(id);
+    if (session == nullptr) continue;
+    session->deferred = false;
+    session->resume();
+  }
+}
+
 void Server::limit_client_memory(uint64_t bytes) {
   const bool was_limited = client_memory.limited();
   if (was_limited && bytes == 0) {  // forgets also those that may not be evicted

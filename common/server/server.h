@@ -162,7 +162,10 @@ class Server {
   void on_unpause(std::function<void()> hook) { unpause_hook_ = std::move(hook); }
   // Runs that hook after something other than a pause has held clients back.
   void go_on_after_hold();
-  void release_held();  // hands the requests from hold_until_unpaused() over again
+  // For a handler that answered retry_later so that other work comes first. The requests are handed over again in their
+  // order, except that the client with the ID `last` goes last.
+  void defer(Session& session);
+  void release_deferred(uint64_t last);
 
   Instant now() const { return now_; }  // of the current event
   Instant refresh_now();
@@ -202,6 +205,7 @@ class Server {
   Result<> listen(TcpPort& on, const TcpAddresses& where);
   Result<> open_tcp(const TcpAddresses& where, net::Encryption* encryption, Listeners& opened);
   void accept_encrypted(int fd, std::string_view received, net::Encryption& encryption);
+  void release_held();
   size_t places_taken() const;  // of maxclients
   void accepted(std::unique_ptr<net::Transport> transport, bool unix_socket);
   void closed(Connection& connection);
@@ -225,6 +229,7 @@ class Server {
   std::function<bool()> acknowledge_hook_;
   Pauses pauses_;
   std::vector<uint64_t> held_by_pause_;
+  std::vector<uint64_t> deferred_;
   std::function<void()> unpause_hook_;
   net::Timer housekeeping_timer_;
   Instant stall_began_, stall_ended_;            // the last time that this timer was very late

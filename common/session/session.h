@@ -152,6 +152,7 @@ class Session {
   bool closing = false;
   bool leaving = false;  // closing without sending more: others see it as gone
   bool suspended = false;
+  bool deferred = false;  // Its request waits only for its turn, so the end of its input waits too.
   bool monitor = false;
   bool no_evict = false;
   bool takes_redirects = false;   // it follows -REDIRECT to the primary (CLIENT CAPA redirect)

@@ -117,9 +117,10 @@ static bool waits_like_write(uint64_t flags, const MemoryBudget& budget) {
 
 [[gnu::noinline]] server::Outcome Node::run_escorted(Request& request) {
   if (read_escort_->defers_reads()) {
-    server_->hold_until_unpaused(request.session);
+    server_->defer(request.session);
     return server::Outcome::retry_later;
   }
+  read_escort_->last_reader = request.session.id;
   read_escort_->begin_read(server_->now(), is_replica());
   ExecutionUnit(*this, request, false).run(request);
   read_escort_->end_read(server_->now());
@@ -148,8 +149,12 @@ static bool waits_like_write(uint64_t flags, const MemoryBudget& budget) {
         reject(session, &request.command, *refused);
         return server::Outcome::done;
       }
-      if (admission_->paused(request) || (read_escort_ != nullptr && read_escort_->catches_up())) {
+      if (admission_->paused(request)) {
         server_->hold_until_unpaused(session);
+        return server::Outcome::retry_later;
+      }
+      if (read_escort_ != nullptr && read_escort_->catches_up()) {
+        server_->defer(session);
         return server::Outcome::retry_later;
       }
       if (SiteWrites* site = site_writes(site_); site != nullptr && site->holds(request))

@@ -32,6 +32,8 @@ class ReadEscort {
   // Returns whether such reads have had their share of this turn. Further ones wait for the stream and the sentinels.
   bool defers_reads() const { return defers_reads_; }
 
+  uint64_t last_reader = 0;  // The other clients that have waited go before the one with this ID.
+
  protected:
   ~ReadEscort() = default;
 

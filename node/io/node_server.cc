@@ -133,7 +133,7 @@ void NodeServer::start_stream() {
 void NodeServer::catch_up() {
   replication_.pause_ended();
   deputy_.caught_up();
-  server_.release_held();
+  server_.release_deferred(deputy_.last_reader);
 }
 
 // Applies oom-score-adj for a role, which is an index into its values: 0 for a primary, 1 for a replica (2 is for

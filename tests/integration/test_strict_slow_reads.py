@@ -1,12 +1,14 @@
 """A slow read on a voter delays neither the primary's writes nor a failover, and costs no acknowledged write."""
 
 import contextlib
+import socket
 from collections.abc import Iterator
 
 import pytest
 from failing_group import FailingGroup
 from harness import Group, Server, Workspace, free_port, poll
 from proxies import PlainClient, start_proxy
+from read_site import wait_states
 
 pytestmark = pytest.mark.ours
 
@@ -127,3 +129,21 @@ def test_the_read_port_takes_turns_with_writes_on_a_primary(space: Workspace, en
         poll(lambda: finished_reads(group.primary) > 0, 30, "the reads have begun")
         assert [writer("INCR n") for _ in range(20)] == list(range(1, 21))
     assert finished_reads(group.primary) < READS
+
+
+@pytest.mark.parametrize("proxied", [False, True], ids=["direct", "read port"])
+def test_reads_that_wait_for_their_turn_get_it(space: Workspace, ends: contextlib.ExitStack, proxied: bool) -> None:
+    group = Group(space, replicas=1, strict=True, node_conf="repl-diskless-sync-delay 0\n")
+    replica = group.nodes[1]
+    port = free_port() if proxied else replica.port
+    if proxied:
+        wait_states(start_proxy(space, group, f"proxy-read-port {port}\n"), in_sync=1, primary=1)
+    with PlainClient(group.primary.port) as writer:
+        assert writer(*FILL_SET) is None and writer("WAIT 1 0") == 1
+    busy, other = (ends.enter_context(PlainClient(port)) for _ in range(2))
+    busy.socket.sendall(SERIES)
+    poll(lambda: finished_reads(replica) > 0, 30, "the reads have begun")
+    other.send(*["SINTERCARD 2 s s"] * 20)
+    other.socket.shutdown(socket.SHUT_WR)
+    assert [other.read() for _ in range(20)] == [100_000] * 20 and other.is_closed()
+    assert finished_reads(replica) < READS

@@ -72,9 +72,9 @@ void StreamDeputy::end_read(Instant now) {
 
 // A failover takes several round trips, which should not each wait for a read.
 void StreamDeputy::defer_reads(Nanos read_for) {
-  defers_reads_ = true;
+  defers_reads_ = deferral_runs_ = true;
   deferral_.start(link_.expects_failover() ? std::min<Nanos>(read_for, kInterruptAfter) : Nanos(0), [this] {
-    defers_reads_ = false;
+    deferral_runs_ = false;
     catch_up_();
   });
 }

@@ -24,7 +24,10 @@ class StreamDeputy final : public ReadEscort {
   StreamDeputy(const StreamDeputy&) = delete;
   StreamDeputy& operator=(const StreamDeputy&) = delete;
 
-  void caught_up() { catches_up_ = false; }
+  void caught_up() {
+    catches_up_ = false;
+    defers_reads_ = deferral_runs_;
+  }
   void end_turn() { reading_since_.reset(); }
 
   void begin_read(Instant now, bool on_replica) override;
@@ -46,7 +49,7 @@ class StreamDeputy final : public ReadEscort {
   std::atomic<uint32_t> reads_ = 0;      // counts those that have begun
   std::atomic<uint32_t> slow_read_ = 0;  // the number of the last one that may be interrupted
   std::atomic<bool> escorts_ = false, stops_ = false;
-  bool has_received_ = false;
+  bool has_received_ = false, deferral_runs_ = false;
   std::optional<Instant> reading_since_;  // the first read of this turn
   net::Timer deferral_;
   Instant start_again_;  // after the thread could not be started
