@@ -288,7 +288,10 @@ std::optional<Lack> MonitoredPrimary::lack_of(const Node& replica, const Timings
   const NodeInfo& info = replica.info;
   const bool is_member = group.id && (joined || group_id_of(info) == group.id);
   const bool unobserved = !served_at && !node->info_at && !tenure.stopped_at && !group.is_cache && is_member;
-  if (!unobserved || info.link_up || info.link_down_for) return std::nullopt;
+  // If another sentinel has just named this primary to the replica, the link that it has lost was to some other node.
+  const std::optional<RunId> named = info.member ? info.member->identity.named : std::nullopt;
+  const bool has_reached = info.link_up || (info.link_down_for && (!named || history_of(info).has(*named)));
+  if (!unobserved || has_reached) return std::nullopt;
   return Lack{
       .bytes = {}, .keys = info.keys, .newest_keys = info.keys, .has_none = !group_id_of(info), .unobserved = true};
 }

@@ -274,7 +274,7 @@ void GroupWorld::one_fault() {
     default:
       if (!process.is_running(now())) return;
       note("s{} is told to fail over", process.host);
-      return process.failover(main_.name, {.coordinated = chance(0.3)});
+      return void(process.failover(main_.name, {.coordinated = chance(0.3)}));
   }
 }
 

@@ -45,6 +45,10 @@ TEST(GroupSimulation, ClonesFormerMembersAndRebuiltHostsDoNoHarm) {
   }
 }
 
+TEST(GroupSimulation, ARebuiltNodeIsNotPromotedBetweenItsConversionAndItsSync) {
+  run_seeds({188079512, 1}, group_history());
+}
+
 TEST(GroupSimulation, OneSeedIsOneHistory) { expect_deterministic({1, 8}, group_history()); }
 
 struct GroupMistake {

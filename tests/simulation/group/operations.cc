@@ -8,7 +8,12 @@ namespace holdfast::simulation {
 void GroupWorld::fail_over() {
   terms_.loses_nothing = true;
   SentinelProcess& process = sentinel_at(any_of(main_.sentinels));
-  process.failover(main_.name, {.coordinated = chance(0.3)});
+  const sentinel::FailoverOrder order{.coordinated = chance(0.3)};
+  // Within a second of another sentinel's failover, this one may not have seen the replicas in sync yet.
+  if (!process.failover(main_.name, order)) {
+    run_for(Seconds(1));
+    process.failover(main_.name, order);
+  }
   write_burst();
   expect_successor();
 }

@@ -187,8 +187,11 @@ void SentinelProcess::hello(sentinel::LinkId link, const std::string& text) {
   perform(core_->hello_on_link(link, text, world_.now()));
 }
 
-void SentinelProcess::failover(const std::string& name, const sentinel::FailoverOrder& order) {
-  perform(core_->failover(name, order, world_.now()).actions);
+bool SentinelProcess::failover(const std::string& name, const sentinel::FailoverOrder& order) {
+  auto [actions, result] = core_->failover(name, order, world_.now());
+  if (!result) world_.note("the failover is refused: {}", result.error().text);
+  perform(std::move(actions));
+  return result.has_value();
 }
 
 std::vector<sentinel::InstanceFields> SentinelProcess::replicas(const std::string& primary) const {

@@ -32,7 +32,7 @@ class SentinelProcess : public Server {
   std::optional<sentinel::JoinOptions> join;  // read at each start
 
   void perform(sentinel::Actions actions, std::function<void(bool saved)> answer = {});
-  void failover(const std::string& name, const sentinel::FailoverOrder& order);
+  bool failover(const std::string& name, const sentinel::FailoverOrder& order);  // false if it is refused
   // As SENTINEL REPLICAS tells, but what a planted fault has made the machine believe.
   std::vector<sentinel::InstanceFields> replicas(const std::string& primary) const;
 

@@ -372,7 +372,7 @@ void StrictWorld::one_fault() {
     default:
       if (!sentinel.up) return;
       note("s{} is ordered to fail over", sentinel.index());
-      return sentinel.failover("g", {});
+      return void(sentinel.failover("g", {}));
   }
 }
 
