@@ -314,8 +314,7 @@ std::optional<GroupRecord> founding_record(Step& step, const MonitoredPrimary& p
   if (succession.former) {
     auto record = recovered_record(step, p, *succession.former);
     for_each_member(p, [&](const Node& node) {
-      const bool is_back =
-          record && can_be_fenced(node) && !is_twin(p, node) && record->has_voter(node.info.strict->copy);
+      const bool is_back = record && can_be_fenced(node) && counts_as_voter(p, node, *record);
       if (is_back && !is_fenced_and_informed(p, node)) record.reset();
     });
     return record;

@@ -28,10 +28,10 @@ const Node* stand_in_for(const MonitoredPrimary& p, const GroupRecord& record, c
 bool may_find_more_data(const MonitoredPrimary& p, const GroupRecord& record) {
   bool may_find = !has_all_nodes(p) || 1 + p.replicas.size() < record.voters.size();
   for_each_member(p, [&](const Node& node) {
-    if (!reports_voter_id(node) || !node.affiliation.is_member() || record.has_voter(node.info.strict->copy)) return;
+    if (!reports_voter_id(node) || !node.affiliation.is_member() || counts_as_voter(p, node, record)) return;
     bool adds_nothing = node.info.keys == 0;
     for_each_member(p, [&](const Node& voter) {
-      if (can_be_fenced(voter) && record.has_voter(voter.info.strict->copy))
+      if (can_be_fenced(voter) && counts_as_voter(p, voter, record))
         adds_nothing |= has_writes_of(voter.info, node.info);
     });
     may_find |= !adds_nothing;

@@ -20,11 +20,6 @@ std::string_view why_unreachable(const Node& node) {
   return node.info.loading ? "loading" : "";
 }
 
-bool counts(const MonitoredPrimary& p, const Node& node, const GroupRecord& record) {
-  const std::optional<StrictInfo>& info = node.info.strict;
-  return info && record.has_voter(info->copy) && info->generation.value_or(0) <= record.generation && !is_twin(p, node);
-}
-
 Candidate as_last_reported(const MonitoredPrimary& p, const Node& node) {
   return voter_as_candidate(p, node, node.info.strict->position);
 }
@@ -33,7 +28,7 @@ std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const N
                             const GroupRecord& record) {
   if (&node == chosen) return "chosen";
   if (const std::string_view why = why_unreachable(node); !why.empty()) return why;
-  if (!counts(p, node, record)) {
+  if (!counts_as_voter(p, node, record)) {
     if (node.affiliation.is_unlisted()) return "follower";
     return node.info.strict && !node.info.strict->former_copies.empty() ? "lost-vote" : "no-voter";
   }
@@ -42,6 +37,11 @@ std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const N
 }
 
 }  // namespace
+
+bool counts_as_voter(const MonitoredPrimary& p, const Node& node, const GroupRecord& record) {
+  const std::optional<StrictInfo>& info = node.info.strict;
+  return info && record.has_voter(info->copy) && info->generation.value_or(0) <= record.generation && !is_twin(p, node);
+}
 
 bool reports_voter_id(const Node& node) {
   return node.command.up() && node.info_current && node.info.strict && !node.affiliation.is_stranger();
@@ -93,7 +93,7 @@ std::optional<StrictScope> scope_for(const MonitoredPrimary& p, const Node& node
 size_t reachable_voters(const MonitoredPrimary& p, const GroupRecord& record) {
   std::set<RunId> there;  // a node may be known at two addresses
   const auto look_at = [&](const Node& node) {
-    if (why_unreachable(node).empty() && counts(p, node, record)) there.insert(node.info.strict->copy);
+    if (why_unreachable(node).empty() && counts_as_voter(p, node, record)) there.insert(node.info.strict->copy);
   };
   for_each_member(p, look_at);
   return there.size();
@@ -114,7 +114,7 @@ const Node* next_in_strict_mode(const MonitoredPrimary& p) {
   const Node* best = nullptr;
   std::set<RunId> left;
   for (const auto& [address, replica] : p.replicas) {
-    if (!why_unreachable(*replica).empty() || !counts(p, *replica, record)) continue;
+    if (!why_unreachable(*replica).empty() || !counts_as_voter(p, *replica, record)) continue;
     left.insert(replica->info.strict->copy);
     if (best == nullptr || outranks(as_last_reported(p, *replica), as_last_reported(p, *best))) best = replica.get();
   }

@@ -36,6 +36,8 @@ std::optional<GroupRecord> record_published_by(const MonitoredPrimary& p, const 
 // Returns the scope for an order to this node, or nothing if its version accepts none.
 std::optional<StrictScope> scope_for(const MonitoredPrimary& p, const Node& node, uint64_t generation);
 
+// A voter does not count if it is a twin, or has entered a later generation.
+bool counts_as_voter(const MonitoredPrimary& p, const Node& node, const GroupRecord& record);
 // Returns how many voters of the record can be fenced now.
 size_t reachable_voters(const MonitoredPrimary& p, const GroupRecord& record);
 

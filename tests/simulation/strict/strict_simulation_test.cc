@@ -48,6 +48,10 @@ TEST(StrictSimulation, AnOperatorBringsBackNodesThatTheSentinelsHaveLost) {
   }
 }
 
+TEST(StrictSimulation, ARecoveryDoesNotWaitForTheFencesOfAnUnfinishedRebuild) {
+  run_seeds({188071521, 1}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
+}
+
 TEST(StrictSimulation, OneSeedIsOneHistory) {
   expect_deterministic({1, 3}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
 }
