@@ -329,6 +329,8 @@ void Fencing::fence(Step& step, MonitoredPrimary& p) {
   Node* chosen = designated_primary(p);
   if (chosen == nullptr) chosen = newest_of(p, succession);
   if (chosen == nullptr || !succession.copies.contains(chosen->address)) return wait_longer();
+  // After a power failure, a single node may have acknowledged writes.
+  if (succession.former && succession.copies.at(chosen->address).position < succession.newest) return wait_longer();
   promote(step, p, *chosen);
 }
 
@@ -382,6 +384,7 @@ void Fencing::answered(Step& step, MonitoredPrimary& p, const Node& node, const 
   copy->link = node.command.id;
   copy->at = step.now;
   succession.copies[node.address] = *copy;
+  succession.newest = std::max(succession.newest, copy->position);
   if (!succession.record) NodeObserver::want_info(step, *p.node_at(node.address));
 }
 

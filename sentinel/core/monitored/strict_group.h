@@ -56,6 +56,7 @@ struct Succession {
   uint64_t generation = 0;              // of that record
   std::optional<Instant> recorded_at;
   std::map<Endpoint, FencedCopy> copies;
+  DataPosition newest{};                   // of all that were fenced, even if their connections have ended since
   std::map<Endpoint, Instant> refused_at;  // the last FENCE
   std::optional<Instant> enough_at;        // since then enough voters are fenced, and enough keepers have the record
   // A living primary is to be replaced by this replica, and holds new writes for that.

@@ -48,8 +48,11 @@ TEST(StrictSimulation, AnOperatorBringsBackNodesThatTheSentinelsHaveLost) {
   }
 }
 
-TEST(StrictSimulation, ARecoveryDoesNotWaitForTheFencesOfAnUnfinishedRebuild) {
-  run_seeds({188071521, 1}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
+// In the first history, an unfinished rebuild has fenced two voters. In the second, the newest is cut off after its fence.
+TEST(StrictSimulation, ARecoveryWaitsForTheRightVoters) {
+  for (const uint64_t first : {188071521U, 188076678U}) {
+    run_seeds({first, 1}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
+  }
 }
 
 TEST(StrictSimulation, OneSeedIsOneHistory) {
