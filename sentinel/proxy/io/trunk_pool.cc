@@ -1,8 +1,12 @@
 #include "sentinel/proxy/io/trunk_pool.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <boost/asio/post.hpp>
 #include <utility>
+
+#include "common/net/socket.h"
 
 namespace holdfast::sentinel::proxy {
 
@@ -25,9 +29,28 @@ TrunkPool::Request TrunkPool::request(const Key& key, const net::Connector::Opti
   if (entry.waiting.empty()) {
     entry.options = options;
     boost::asio::post(io_.get_executor(), [this, key] { answer(key); });
+    if (!entry.current.expired()) follow_name(key.node, entry);
   }
   entry.waiting.push_back(request);
   return request;
+}
+
+// New links must go where the name points now, as they would if each of them connected. None waits for this lookup.
+void TrunkPool::follow_name(const Endpoint& node, Entry& entry) {
+  boost::system::error_code is_name;
+  (void)boost::asio::ip::make_address(node.host, is_name);
+  if (!is_name) return;
+  if (entry.resolver == nullptr) entry.resolver = std::make_unique<net::Resolver>(io_);
+  entry.resolver->locate(node.host, [&entry, port = node.port](const net::Resolver::Addresses& addresses) {
+    const auto trunk = entry.current.lock();
+    if (!addresses || trunk == nullptr) return;
+    const std::string peer = net::peer_name(trunk->fd());
+    const auto is_peer = [&](const boost::asio::ip::address& address) {
+      return peer ==
+             fmt::format("{}:{}", address.is_v6() ? '[' + address.to_string() + ']' : address.to_string(), port);
+    };
+    if (std::ranges::none_of(*addresses, is_peer)) retire(entry);
+  });
 }
 
 void TrunkPool::answer(const Key& key) {

@@ -14,6 +14,7 @@
 
 #include "common/base/endpoint.h"
 #include "common/net/connector.h"
+#include "common/net/resolver.h"
 #include "common/trunk/trunks.h"
 #include "sentinel/proxy/core/fields.h"
 #include "sentinel/proxy/io/trunk_dial.h"
@@ -63,11 +64,13 @@ class TrunkPool {
     std::weak_ptr<trunk::Trunk> current;
     std::vector<std::weak_ptr<trunk::Trunk>> retired;
     std::unique_ptr<TrunkDial> dial;
+    std::unique_ptr<net::Resolver> resolver;
     std::vector<std::weak_ptr<Done>> waiting;
     net::Connector::Options options;
     std::optional<Instant> refused_at;
   };
 
+  void follow_name(const Endpoint& node, Entry& entry);
   void answer(const Key& key);
   void dialled(const Key& key, Result<std::unique_ptr<net::Transport>> transport);
   static void retire(Entry& entry);
