@@ -125,16 +125,16 @@ def test_the_page_computes_medians_and_losses_from_the_rounds(tmp_path):
 def test_the_deployment_is_held_against_the_faster_peer(tmp_path: pathlib.Path) -> None:
     store(tmp_path, {"deployed": made_up_group([
         ("SET", "holdfast", "cpu_us", (16,)), ("SET", "redis", "cpu_us", (25,)), ("SET", "valkey", "cpu_us", (20,)),
-        ("SET, strict, proxy", "holdfast", "cpu_us", (17,)), ("SET, strict, proxy", "holdfast", "proxy_us", (5,)),
+        ("SET, strict, proxy", "holdfast", "cpu_us", (4,)), ("SET, strict, proxy", "holdfast", "proxy_us", (5,)),
         ("SET", "holdfast", "p99_us", (900,)), ("SET", "redis", "p99_us", (800,)),
     ])})  # fmt: skip
     assert re.findall(r"^(met|MISSED) +(.*) CPU .*: (.*)", run(tmp_path, "report"), re.M) == [
         ("MISSED", "SET: the primary's", "0.80"),
-        ("met", "SET, strict, proxy: the primary's", "0.85"),
+        ("met", "SET, strict, proxy: the primary's", "0.20"),
         ("met", "SET, strict, proxy: the proxy's", "0.25"),
     ]
     readme = (tmp_path / "README.md").read_text().replace("\n", " ")
-    assert "| 16.0 µs | 25.0 µs | 20.0 µs |" in readme and "the primary 17.0 µs and the proxy 5.00 µs" in readme
+    assert "| 16.0 µs | 25.0 µs | 20.0 µs |" in readme and "the primary 4.00 µs and the proxy 5.00 µs" in readme
     assert "| [Deployment, SET](#the-deployment-in-detail): p99 latency, µs | 900 | 800 " in (tmp_path / "docs/benchmarks.md").read_text()
 
 

@@ -83,7 +83,7 @@ CLUSTER_CALLS = ["CLUSTER MYSHARDID"]
 RECORDS = [*each("CLUSTER FLUSHSLOT 1 {}", ["ASYNC", "SYNC"]), "CLUSTER SYNCSLOTS CAPA x", "TRIMSLOTS RANGES 1 0 10"]
 
 # Each must be the first command of a connection. The claim names a replication ID that no node has.
-PROXY_OPENS = [*each("PROXY OPEN 1 client {} 1000", ["LOCAL", "REMOTE"]), "PROXY WATCH", "PROXY STATUS",
+PROXY_OPENS = [*each("PROXY OPEN 1 client {} 1000", ["LOCAL", "REMOTE"]), "PROXY WATCH", "PROXY STATUS", "PROXY TRUNK 1",
                "PROXY READ 1 client LOCAL 1000", f"PROXY READ 1 client REMOTE 1000 link-id-{'1' * 40}0000"]
 PROXY_RESUMES = each(f"PROXY RESUME 1 client {{}} 1000 link-id-{'1' * 40}0000", ["LOCAL", "REMOTE"])
 SITE_CALLS = ["SITE HELP", "SITE WAIT 1", "SITE FORGET virginia", "SITE HELLO greeting", "SITE JOIN paris"]

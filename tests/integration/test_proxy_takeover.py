@@ -55,8 +55,9 @@ def test_busy_clients_notice_nothing(space: Workspace, tmp_path: pathlib.Path, l
 @pytest.mark.quick
 def test_connections_keep_their_state(space: Workspace, site: Site, relayed: bool) -> None:
     if relayed:
-        site.primary = space.node("redis", 'save ""\n', kind=REDIS)
+        replaced, site.primary = site.primary, space.node("redis", 'save ""\n', kind=REDIS)
         site.cutter.node_port = site.primary.port
+        replaced.kill()  # The proxy may already have a trunk to it.
     value = "x" * 10_000_000
     site.direct("SET", "large", value)
     subscriber, watching, blocked = site.client("SUBSCRIBE news"), site.client("WATCH w", "MULTI", "INCR w"), site.client()
