@@ -21,8 +21,8 @@ step(io-threads 20 NEEDS build-dev RUN [=[
   HOLDFAST_IO_THREADS=3 pytest_by_file dev \
     tests/integration/test_{connections,during_a_load,last_writes,memory_limits,proxy_links,strict_replies,tls}.py]=])
 step(proxy-sockets 20 WAITS NEEDS build-dev RUN [=[
-  HOLDFAST_PROXY_TRUNKS=0 pytest_by_file dev --tier quick tests/integration/test_proxy*.py
-  HOLDFAST_PROXY_TRUNKS=0 pytest_by_file dev --tier ci -m 'not ci and not timing' tests/integration/test_proxy_{drain,links,takeover}.py]=])
+  HOLDFAST_DEFAULT_TRUNKS=0 pytest_by_file dev --tier quick tests/integration/test_proxy*.py
+  HOLDFAST_DEFAULT_TRUNKS=0 pytest_by_file dev --tier ci -m 'not ci and not timing' tests/integration/test_proxy_{drain,links,takeover}.py]=])
 step(package 20 WAITS NEEDS build-dev RUN "pytest dev --no-skips tests/integration/test_package_smoke.py")
 
 # Like the release build, this one compiles each directory by itself. It finds a missing #include that merged directories hide.

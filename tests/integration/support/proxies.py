@@ -17,7 +17,7 @@ def start_proxy(space, group, conf="", name="proxy", port=None, password=None, w
     lines = f"port 0\ntls-port {port}\n{space.certificates.conf()}" if space.certificates else f"port {port}\n"
     lines += f"http-port {http_port}\nproxy-group {group.name}\n"
     lines += "".join(f"proxy-sentinel 127.0.0.1 {sentinel.port}\n" for sentinel in group.sentinels)
-    if (trunks := os.environ.get("HOLDFAST_PROXY_TRUNKS")) and program is None:
+    if (trunks := os.environ.get("HOLDFAST_DEFAULT_TRUNKS")) and program is None:
         lines += f"proxy-trunks {trunks}\n"
     path = folder / f"{name}.conf"
     path.write_text(lines + conf)
