@@ -662,7 +662,12 @@ bool StrictMachine::restore_committed() const {
 void StrictMachine::poll() {
   const Instant now = env_.clock.now();
   note_standstill(now);
-  if (on()) leave_traces();
+  // Each write comes here several times. A running primary changes its promises only in give() and note_marker().
+  if (list_ && env_.config.has_log && !env_.config.syncs_each_write && traces_.has_marks(state_file_.marks())) {
+    traces_.note_flush();
+  } else if (on()) {
+    leave_traces();
+  }
   if (started_) note_last_epoch();
   if (on()) maintain_state_file(now);
   if (list_) advance(now);

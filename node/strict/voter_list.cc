@@ -137,10 +137,11 @@ int64_t VoterList::acknowledged_by(const std::vector<RunId>& voters) const {
   if (needed == 0) return INT64_MAX;
   boost::container::small_vector<int64_t, 4> acked;  // Each write comes here several times.
   for (const RunId& voter : voters) {
-    const auto copy = copies_.find(voter);
-    if (voter != self_ && copy != copies_.end()) acked.push_back(copy->second.acked);
+    if (voter == self_) continue;
+    if (const auto copy = copies_.find(voter); copy != copies_.end()) acked.push_back(copy->second.acked);
   }
   if (acked.size() < needed) return -1;
+  if (needed == 1) return std::ranges::max(acked);
   std::ranges::nth_element(acked, acked.begin() + static_cast<std::ptrdiff_t>(needed) - 1, std::greater<>());
   return acked[needed - 1];
 }
@@ -201,6 +202,7 @@ std::vector<RunId> VoterList::lost_voters(Instant now) {
     if (found->second.acked < slow_.end && slow_since_ - last < kLongestWrite) limit = std::max(limit, slow_.at);
     now >= limit || found->second.stuck ? lost.push_back(voter) : due(limit);
   }
+  if (lost.size() < 2) return lost;
   // If this primary is cut off, all are lost. The record must not be left with those that were dead before.
   std::ranges::stable_sort(lost, {}, [&](const RunId& voter) {
     const auto found = copies_.find(voter);

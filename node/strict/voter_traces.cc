@@ -85,7 +85,14 @@ void VoterTraces::begin(const std::optional<RunId>& voter) {
   env_.member_file.put_section(kSection, "");
 }
 
+// The section was brought up to date together with the memory.
+bool VoterTraces::has_marks(const std::vector<KeptCopy::Mark>& marks) const {
+  return in_memory_ && section_has_former_ids_ == stands_in() && in_memory_->marks == marks &&
+         env_.host.durable_replication_offset();
+}
+
 void VoterTraces::update(const EpochPromise::Kept& promise, const std::vector<KeptCopy::Mark>& marks) {
+  if (has_marks(marks) && in_memory_->promise == promise) return note_flush();
   const bool is_whole = !marks.empty() && env_.host.durable_replication_offset();
   const bool is_same_voter = in_section_ && in_section_->promise.copy == promise.copy;
   const std::vector<KeptCopy::Mark>& on_disk = is_whole ? marks : is_same_voter ? in_section_->marks : kUnknownMarks;
@@ -102,9 +109,7 @@ void VoterTraces::update(const EpochPromise::Kept& promise, const std::vector<Ke
   }
 
   BootMemory* memory = env_.host.boot_memory();
-  if (memory == nullptr || (in_memory_ && is_whole && in_memory_->promise == promise && in_memory_->marks == marks)) {
-    return note_flush();
-  }
+  if (memory == nullptr) return;
   // Until there is a record, the node acknowledges writes before the AOF has been given them.
   const auto flushed = is_behind() ? std::nullopt : env_.host.flushed_replication_offset();
   if (!is_whole || (!in_memory_ && !flushed)) return erase_memory();
@@ -115,6 +120,7 @@ void VoterTraces::update(const EpochPromise::Kept& promise, const std::vector<Ke
 }
 
 void VoterTraces::note_flush() {
+  if (flushed_ == env_.stream.offset()) return;
   const auto flushed = in_memory_ && !is_behind() ? env_.host.flushed_replication_offset() : std::nullopt;
   if (!flushed) return;
   env_.host.boot_memory()->set_number(*flushed);

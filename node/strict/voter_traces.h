@@ -33,6 +33,8 @@ class VoterTraces {
   // Brings both places up to date. Call it before another process learns of a promise. The marks describe the dataset in
   // memory, so they are saved only while the AOF has all of it.
   void update(const EpochPromise::Kept& promise, const std::vector<KeptCopy::Mark>& marks);
+  // Returns whether only a new promise would give update() anything to save.
+  bool has_marks(const std::vector<KeptCopy::Mark>& marks) const;
   // Call this when the AOF has been given the writes of a turn.
   void note_flush();
   // Returns the offset that may be acknowledged. A later process must find out if it is missing any of that.
