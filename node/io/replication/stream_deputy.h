@@ -44,7 +44,7 @@ class StreamDeputy final : public ReadEscort {
   PrimaryLink& link_;
   const Clock& clock_;
   const std::function<void()> catch_up_;
-  std::mutex mutex_;                     // Whoever holds it may use the link.
+  std::mutex mutex_;                     // It guards the link to the primary.
   std::unique_lock<std::mutex> held_;    // by the executor, except during a read
   std::atomic<uint32_t> reads_ = 0;      // counts those that have begun
   std::atomic<uint32_t> slow_read_ = 0;  // the number of the last one that may be interrupted

@@ -29,7 +29,7 @@ class ListenerTest : public testing::Test {
   }
 
   boost::asio::io_context io_{kOneThread};
-  // The kernel would take back a port that it has chosen itself when the socket stops listening.
+  // The kernel releases an automatically assigned port when its socket stops listening.
   const uint16_t port_ = listen_at(0)->port();
   const std::unique_ptr<Listener> listener_ = listen_at(port_);
   boost::asio::ip::tcp::socket client_{io_};
