@@ -284,7 +284,7 @@ size_t Fencing::send_fences(Step& step, MonitoredPrimary& p) {
   size_t awaited = 0;
   for_each_member(p, [&](Node& node) {
     if (succession.copies.contains(node.address)) return;
-    if (!succession.record && is_catching_up(step, p, node)) watch_position(step, node);
+    if (!succession.record && is_info_awaited(step, p, node)) watch_position(step, node);
     if (!is_voter(step, p, node)) return;
     const auto refused = succession.refused_at.find(node.address);
     if (refused != succession.refused_at.end() && !step.due(refused->second + kFenceAgain)) return;
@@ -329,8 +329,6 @@ void Fencing::fence(Step& step, MonitoredPrimary& p) {
   Node* chosen = designated_primary(p);
   if (chosen == nullptr) chosen = newest_of(p, succession);
   if (chosen == nullptr || !succession.copies.contains(chosen->address)) return wait_longer();
-  // After a power failure, a single node may have acknowledged writes.
-  if (succession.former && succession.copies.at(chosen->address).position < succession.newest) return wait_longer();
   promote(step, p, *chosen);
 }
 

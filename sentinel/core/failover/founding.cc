@@ -148,6 +148,15 @@ bool has_same_data(const MonitoredPrimary& p, const Node& node, const Node& prim
          (at.epoch > 0 || node.info.replication_id == primary.info.replication_id);
 }
 
+// Returns whether this replica is still receiving the last writes of the fenced primary.
+bool is_catching_up(Step& step, const MonitoredPrimary& p, const Node& node) {
+  const Node* primary = designated_primary(p);
+  const FencedCopy* fence = fence_of(p, primary);
+  if (fence == nullptr || primary != p.node.get() || !can_be_fenced(node)) return false;
+  return node.info.strict->votes && p.follows_primary(node) && node.info.link_up &&
+         node.info.strict->position < fence->position && !step.due(fence->at + kCatchUpLimit);
+}
+
 std::vector<RunId> voters_in_sync(Step& step, const MonitoredPrimary& p) {
   const Node* primary = designated_primary(p);
   if (primary == nullptr || !is_fenced_and_informed(p, *primary)) return {};
@@ -161,6 +170,33 @@ std::vector<RunId> voters_in_sync(Step& step, const MonitoredPrimary& p) {
     }
   });
   if (awaited && !step.due(fence_of(p, primary)->at + kCatchUpLimit + step.timings.fresh_info_wait)) return {};
+  return {voters.begin(), voters.end()};
+}
+
+// --- The voters of a recovery.
+
+// A node that is not fenced may be the reason not to wait, and its last INFO may be from before a power failure.
+bool has_outdated_info(const MonitoredPrimary& p, const Node& node) {
+  return can_be_fenced(node) && *node.info_at < p.failover->state_since;
+}
+
+// A single node may have the newest data. If the record named others too, a later failover could do without that node.
+std::vector<RunId> voters_with_newest_data(const MonitoredPrimary& p, const GroupRecord& recovered) {
+  std::vector<const Node*> back;
+  bool awaited = false;
+  for_each_member(p, [&](const Node& node) {
+    awaited |= has_outdated_info(p, node);
+    if (!can_be_fenced(node) || !counts_as_voter(p, node, recovered)) return;
+    if (!is_fenced_and_informed(p, node)) return void(awaited = true);
+    back.push_back(&node);
+  });
+  const auto newest = std::ranges::find(back, p.failover->succession->newest,
+                                        [&](const Node* node) { return fence_of(p, node)->position; });
+  if (awaited || newest == back.end()) return {};
+  std::set<RunId> voters;
+  for (const Node* node : back) {
+    if (has_same_data(p, *node, **newest)) voters.insert(node->info.strict->copy);
+  }
   return {voters.begin(), voters.end()};
 }
 
@@ -262,8 +298,10 @@ std::optional<Succession> plan_succession(Step& step, const MonitoredPrimary& p,
   const bool rebuilds = (stranded || needs_rebuild(step, p)) && missing_to_rebuild(p).empty();
   if (in_force != nullptr && !(rebuilds && highest > in_force->generation)) {
     const GroupRecord same{epoch, 0, in_force->voters, in_force->keepers, in_force->generation};
-    if (recovered_record(step, p, same))
-      return Succession{.basis = Basis::recovery, .former = same, .generation = same.generation};
+    if (recovered_record(step, p, same)) {
+      return Succession{
+          .basis = Basis::recovery, .former = same, .keepers = same.keepers, .generation = same.generation};
+    }
     return Succession{.record = same, .generation = same.generation};
   }
   if (rebuilds) {
@@ -301,26 +339,17 @@ bool is_fenced_for_founding(Step& step, const MonitoredPrimary& p, const Node& n
   return fence_of(p, primary) != nullptr && node.info.strict->votes && !is_catching_up(step, p, node);
 }
 
-bool is_catching_up(Step& step, const MonitoredPrimary& p, const Node& node) {
-  const Node* primary = designated_primary(p);
-  const FencedCopy* fence = fence_of(p, primary);
-  if (fence == nullptr || primary != p.node.get() || !can_be_fenced(node)) return false;
-  return node.info.strict->votes && p.follows_primary(node) && node.info.link_up &&
-         node.info.strict->position < fence->position && !step.due(fence->at + kCatchUpLimit);
+bool is_info_awaited(Step& step, const MonitoredPrimary& p, const Node& node) {
+  return p.failover->succession->former ? has_outdated_info(p, node) : is_catching_up(step, p, node);
 }
 
 std::optional<GroupRecord> founding_record(Step& step, const MonitoredPrimary& p) {
   const Succession& succession = *p.failover->succession;
-  if (succession.former) {
-    auto record = recovered_record(step, p, *succession.former);
-    for_each_member(p, [&](const Node& node) {
-      const bool is_back = record && can_be_fenced(node) && counts_as_voter(p, node, *record);
-      if (is_back && !is_fenced_and_informed(p, node)) record.reset();
-    });
-    return record;
-  }
   std::vector<RunId> voters;
-  if (succession.basis != Basis::rebuild) {
+  if (succession.former) {
+    if (const auto recovered = recovered_record(step, p, *succession.former))
+      voters = voters_with_newest_data(p, *recovered);
+  } else if (succession.basis != Basis::rebuild) {
     voters = voters_in_sync(step, p);
   } else if (const LastRecords* last = newest_last_records(p)) {
     const auto is_fenced = [&](const Node& node) { return is_fenced_and_informed(p, node); };

@@ -4,10 +4,11 @@
 //   rebuild  Most keepers are gone. Once every voter of the newest records that a node remembers is fenced, no newer record
 //            can be hidden, and the failover continues with those voters.
 //   loss     An operator has ordered ACCEPT-LOSS. The voters are chosen as for the first record.
-//   recovery Stand-ins replace the voters that have lost their votes (recovery.h), once all that are back are fenced.
+//   recovery Too many voters have lost their votes (recovery.h). All that are back are fenced, in person or by a stand-in, and
+//            the voters are those among them with the newest data.
 //
-// Except in a recovery, the sentinels that have elected the leader become the keepers. The record starts a new generation, so that the old keepers
-// cannot fence its voters if they return.
+// Except in a recovery, the sentinels that have elected the leader become the keepers, and the record starts a new generation,
+// so that the old keepers cannot fence its voters if they return.
 #pragma once
 
 #include <optional>
@@ -44,8 +45,8 @@ std::optional<Succession> plan_succession(Step& step, const MonitoredPrimary& p,
 Node* designated_primary(const MonitoredPrimary& p);
 // Returns whether it is time to fence this node.
 bool is_fenced_for_founding(Step& step, const MonitoredPrimary& p, const Node& node);
-// Returns whether this replica is still receiving the last writes of the fenced primary.
-bool is_catching_up(Step& step, const MonitoredPrimary& p, const Node& node);
+// Returns whether the choice of the voters waits for newer INFO from this node, which is not fenced yet.
+bool is_info_awaited(Step& step, const MonitoredPrimary& p, const Node& node);
 // Returns the record once its voters are known.
 std::optional<GroupRecord> founding_record(Step& step, const MonitoredPrimary& p);
 

@@ -5,6 +5,7 @@
 #include "sentinel/core/failover/failover_writer.h"
 #include "sentinel/core/failover/founding.h"
 #include "sentinel/core/monitored/strict_copies.h"
+#include "sentinel/core/observation/node_observer.h"
 
 namespace holdfast::sentinel {
 
@@ -45,16 +46,19 @@ PossibleLoss reported_loss(const MonitoredPrimary& p) {
   for_each_member(p, [&](const Node& node) {
     if (reports_voter_id(node)) loss = combined(loss, node.info.strict->loss);
   });
-  const GroupRecord* record = newest_known_record(p);
-  if (record == nullptr || Epoch{loss.epoch} <= p.strict->loss_told) return loss;
-  const auto is_voter = [&](const RunId& id) { return record->has_voter(id); };
-  for_each_member(p, [&](const Node& node) {
-    if (!reports_voter_id(node) || node.info.strict->former_copies.empty()) return;
-    const StrictInfo& info = *node.info.strict;
-    if (info.position.epoch < loss.epoch && (is_voter(info.copy) || std::ranges::any_of(info.former_copies, is_voter)))
-      loss.since = std::min(loss.since, info.complete_until);
-  });
   return loss;
+}
+
+// A stand-in reports a loss once it has been fenced, which is before the record changes.
+bool has_all_loss_reports(Step& step, MonitoredPrimary& p) {
+  bool has_all = true;
+  for_each_member(p, [&](Node& node) {
+    if (!can_be_fenced(node) || node.info.strict->former_copies.empty() || *node.info_at >= p.strict->changed_at)
+      return;
+    has_all = false;
+    if (!node.info_wanted && !node.has_requests(Request::Kind::info)) NodeObserver::want_info(step, node);
+  });
+  return has_all;
 }
 
 }  // namespace
@@ -119,7 +123,8 @@ void watch_recovery(Step& step, MonitoredPrimary& p) {
   }
 
   strict.loss = reported_loss(p);
-  if (const Epoch epoch{strict.loss.epoch}; epoch > strict.loss_told && epoch <= *p.config_epoch) {
+  const Epoch epoch{strict.loss.epoch};
+  if (epoch > strict.loss_told && epoch <= *p.config_epoch && has_all_loss_reports(step, p)) {
     strict.loss_told = epoch;
     step.notify(Event::possible_loss, p, " #" + describe(strict.loss));
   }

@@ -2,7 +2,7 @@
 // See "Recovery" in docs/internals/strict-mode.md.
 //
 // A node that may have lost unsynced writes in a crash has a new voter ID, and stands in for its former one. A recovery is a
-// failover whose record names the stand-ins. It begins when all voters are back, in person or by a stand-in. If only enough
+// failover that accepts the stand-ins. It begins when all voters are back, in person or by a stand-in. If only enough
 // of them for a failover are back, it waits for newest-data-timeout, unless no other data can turn up.
 #pragma once
 
@@ -27,7 +27,7 @@ bool has_all_nodes(const MonitoredPrimary& p);
 
 // Returns nothing if enough voters of the record can be reached for a failover without any loss.
 std::optional<Recovery> recovery_of(const MonitoredPrimary& p, const GroupRecord& record);
-// Returns the record that continues this one, if it is time for a recovery.
+// Returns this record with the stand-ins in their places, if it is time for a recovery.
 std::optional<GroupRecord> recovered_record(Step& step, const MonitoredPrimary& p, const GroupRecord& record);
 
 // Keeps the time since which a majority is back, and reports the recoveries that the nodes have taken part in.

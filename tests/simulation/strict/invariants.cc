@@ -112,19 +112,29 @@ void Invariants::begins(const HoldfastNode& primary, const DataPosition& positio
   epochs_[epoch].began_with = primary.entries();
 }
 
-void Invariants::check_recovery(const GroupRecord& record, const GroupRecord& former, const DataPosition& position,
-                                bool is_newest_of_all, Instant now) {
-  ++recoveries_;
+bool Invariants::has_waited_for(const GroupRecord& former, uint64_t epoch, Instant now) {
   bool has_all = true, has_waited = false;
-  for (const RunId& voter : record.voters) {
-    const Copy& copy = copies_[voter];
-    has_all &= copy.fenced.contains(record.epoch) || copy.is_wiped;
-    has_waited |= !former.has_voter(voter) && now - copy.started_at >= kNewestDataTimeout;
-    if (copy.fenced.contains(record.epoch) && copy.fenced.at(record.epoch) > position)
-      fail_(fmt::format("the recovery in epoch {} passes over newer data", record.epoch));
+  for (const RunId& voter : former.voters) {
+    bool is_fenced = false;
+    for (const auto& [id, copy] : copies_) {
+      if (!copy.fenced.contains(epoch) || (id != voter && !copy.former_ids.contains(voter))) continue;
+      is_fenced = true;
+      has_waited |= id != voter && now - copy.started_at >= kNewestDataTimeout;
+    }
+    has_all &= is_fenced || copies_[voter].is_wiped;
   }
-  if (!has_all && !has_waited && !is_newest_of_all)
-    fail_(fmt::format("the recovery in epoch {} has not waited for a voter", record.epoch));
+  return has_all || has_waited;
+}
+
+void Invariants::check_recovery(const GroupRecord& record, const DataPosition& position) {
+  ++recoveries_;
+  for (const auto& [id, copy] : copies_) {
+    const auto fence = copy.fenced.find(record.epoch);
+    if (fence != copy.fenced.end() && fence->second > position)
+      fail_(fmt::format("the recovery in epoch {} passes over newer data", record.epoch));
+    if (record.has_voter(id) && (fence == copy.fenced.end() || fence->second < position))
+      fail_(fmt::format("the recovery in epoch {} has a voter that is not in sync", record.epoch));
+  }
 }
 
 void Invariants::check_voters(const GroupRecord& record, const DataPosition& position, bool is_newest_of_all,
@@ -140,10 +150,14 @@ void Invariants::check_voters(const GroupRecord& record, const DataPosition& pos
     return;
   }
   if (record.generation != epoch) {
-    const GroupRecord* former = predecessor_of(record);
-    if (former == nullptr) return fail_(fmt::format("epoch {} has the voters of an old record", epoch));
-    if (former->voters != record.voters) check_recovery(record, *former, position, is_newest_of_all, now);
-    return;
+    std::vector<const GroupRecord*> formers = predecessors_of(record);
+    if (std::ranges::any_of(formers, [&](const auto* former) { return former->voters == record.voters; })) return;
+    std::erase_if(formers, [&](const auto* former) { return !is_recovery_of(record, *former); });
+    if (formers.empty()) return fail_(fmt::format("epoch {} has the voters of an old record", epoch));
+    const auto has_waited = [&](const auto* former) { return has_waited_for(*former, epoch, now); };
+    if (!is_newest_of_all && std::ranges::none_of(formers, has_waited))
+      fail_(fmt::format("the recovery in epoch {} has not waited for a voter", epoch));
+    return check_recovery(record, position);
   }
   const auto earlier = std::make_reverse_iterator(records_.lower_bound(version_of(record)));
   const auto newest =
@@ -247,25 +261,26 @@ bool Invariants::has_majority(const GroupRecord& record) const {
   return static_cast<size_t>(saved) >= majority_of(record.keepers.size());
 }
 
-// Returns the record whose voters this one has, in person or by stand-ins, or null. It must be the newest that was in force
-// before this epoch, or a later one. A primary commits under a record from the moment that it publishes it, so no keeper
-// needs to have saved that one.
-const GroupRecord* Invariants::predecessor_of(const GroupRecord& record) {
-  const auto is_represented = [&](const RunId& former) {
-    return std::ranges::any_of(record.voters, [&](const RunId& voter) {
-      return voter == former || copies_[voter].former_ids.contains(former);
-    });
-  };
-  const GroupRecord* replaced = nullptr;
+// Returns whether the record's epoch has fenced a stand-in for a voter of `former`, and each of its own voters is from there.
+bool Invariants::is_recovery_of(const GroupRecord& record, const GroupRecord& former) {
+  const auto was_voter = [&](const RunId& id) { return former.has_voter(id); };
+  const auto stands_in = [&](const RunId& id) { return std::ranges::any_of(copies_[id].former_ids, was_voter); };
+  const auto is_from_there = [&](const RunId& id) { return was_voter(id) || stands_in(id); };
+  return std::ranges::all_of(record.voters, is_from_there) && std::ranges::any_of(copies_, [&](const auto& entry) {
+           return entry.second.fenced.contains(record.epoch) && stands_in(entry.first);
+         });
+}
+
+// Returns the records that this one may continue: the newest that was in force before its epoch, and all later ones. A primary
+// commits under a record from the moment that it publishes it, so no keeper needs to have saved that one.
+std::vector<const GroupRecord*> Invariants::predecessors_of(const GroupRecord& record) const {
+  std::vector<const GroupRecord*> found;
   for (auto each = std::make_reverse_iterator(records_.lower_bound(version_of(record))); each != records_.rend();
        ++each) {
-    const GroupRecord& earlier = each->second.record;
-    if (earlier.voters == record.voters) return &earlier;
-    if (earlier.voters.size() == record.voters.size() && std::ranges::all_of(earlier.voters, is_represented))
-      replaced = &earlier;
-    if (has_majority(earlier)) return replaced;
+    found.push_back(&each->second.record);
+    if (has_majority(*found.back())) return found;
   }
-  return &record;
+  return {&record};
 }
 
 void Invariants::saved(const RunId& sentinel, const GroupRecord& record) {

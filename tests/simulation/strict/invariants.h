@@ -10,7 +10,7 @@
 //   - An epoch has one primary and the voters of the newest record. Enough of them were fenced at or before the
 //     primary's position.
 //   - A rebuild fences every voter of the newest record. A voter keeps its generation and the records that it published.
-//   - The first record, and one that accepts a loss, names only voters that have the primary's data.
+//   - The first record, a recovery's, and one that accepts a loss name only voters that have the primary's data.
 //   - A committed write is lost only if a voter lost it in a crash, and only after a node has reported a possible loss.
 //   - A recovery fences every voter that has files, or its stand-in, unless a stand-in has been back for newest-data-timeout.
 #pragma once
@@ -23,6 +23,7 @@
 #include <string>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include "common/quorum/group_record.h"
 #include "common/time/clock.h"
@@ -100,9 +101,10 @@ class Invariants {
   bool is_committed(size_t index, const Entry& entry) const;
   bool has_majority(const GroupRecord& record) const;
   bool has_committed(const Dataset& data, const Dataset& committed) const;
-  const GroupRecord* predecessor_of(const GroupRecord& record);
-  void check_recovery(const GroupRecord& record, const GroupRecord& former, const DataPosition& position,
-                      bool is_newest_of_all, Instant now);
+  bool is_recovery_of(const GroupRecord& record, const GroupRecord& former);
+  std::vector<const GroupRecord*> predecessors_of(const GroupRecord& record) const;
+  bool has_waited_for(const GroupRecord& former, uint64_t epoch, Instant now);
+  void check_recovery(const GroupRecord& record, const DataPosition& position);
   void check_voters(const GroupRecord& record, const DataPosition& position, bool is_newest_of_all, Instant now);
   void check_held(const HoldfastNode& primary, const GroupRecord& record, int64_t offset);
 

@@ -41,16 +41,24 @@ TEST(StrictSimulation, ARebuildThatOnlyItsLeaderSavedIsRepeated) {
   run_seeds({19224, 1}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
 }
 
-// In the first history, no sentinel knows the wiped node. In the second, the sentinels know disjoint sets of nodes.
+// In these histories, no sentinel knows the wiped node, they know disjoint sets of nodes, and none knows the last primary.
 TEST(StrictSimulation, AnOperatorBringsBackNodesThatTheSentinelsHaveLost) {
-  for (const uint64_t first : {38561U, 39983U}) {
+  for (const uint64_t first : {38561U, 39983U, 188091400U}) {
     run_seeds({first, 1}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
   }
 }
 
 // In the first history, an unfinished rebuild has fenced two voters. In the second, the newest is cut off after its fence.
+// In the third, the leader's last INFO of the newest is from before a power failure.
 TEST(StrictSimulation, ARecoveryWaitsForTheRightVoters) {
-  for (const uint64_t first : {188071521U, 188076678U}) {
+  for (const uint64_t first : {188071521U, 188076678U, 188092379U}) {
+    run_seeds({first, 1}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
+  }
+}
+
+// A second leader is elected just after the recovery has saved its record, and has not seen the node with the newest data.
+TEST(StrictSimulation, AFailoverThatOvertakesARecoveryKeepsTheNewestData) {
+  for (const uint64_t first : {188095257U, 188098170U}) {
     run_seeds({first, 1}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
   }
 }

@@ -40,7 +40,6 @@ void StrictWorld::one_operation() {
   const auto reset = [this](SentinelProcess& process) {
     if (!process.is_running(now())) return;
     note("s{} is reset", process.index());
-    was_reset_ = true;
     process.perform(process.core().reset("g", now()).actions);
   };
   if (shape_.operations == Operations::nodes) return wipe(node);
@@ -195,7 +194,7 @@ void StrictWorld::switch_off_and_on() {
 
 // --- What an operator has to do afterwards.
 
-// SENTINEL RESET forgets the nodes that are unreachable at the time, as it does in Redis.
+// After SENTINEL RESET or the loss of their files, sentinels may forget the nodes that are unreachable, as Redis's do.
 bool StrictWorld::is_forgotten(const HoldfastNode& node) const {
   return std::ranges::none_of(sentinels_, [&](const auto& process) { return lists_replica(*process, node); });
 }
@@ -218,13 +217,13 @@ void StrictWorld::introduce_forgotten_nodes() {
 // This is allowed only if a voter and keepers were both lost, and if CKQUORUM asks for it. The operator names a node that has
 // every acknowledged write, so the guarantee is still checked. If a primary still commits writes, that can only be the primary.
 bool StrictWorld::accept_loss() {
-  // A node also gives up its voter ID without a crash, when it takes a full sync from a replica. And a voter that SENTINEL
-  // RESET has made the sentinels forget is lost to them.
+  // A node also gives up its voter ID without a crash, when it takes a full sync from a replica. And a voter that all
+  // sentinels have forgotten is lost to them.
   const auto is_replaced = [this](const RunId& voter) {
     return std::ranges::none_of(nodes_, [&](const auto& node) {
       if (!node->up) return true;
       const bool is_configured = sentinels_[0]->core().primary_address("g") == node->address;
-      return node->copy() == voter && (!was_reset_ || is_configured || !is_forgotten(*node));
+      return node->copy() == voter && (is_configured || !is_forgotten(*node));
     });
   };
   // A sentinel also loses its keeper ID if it crashes before it has saved a record that names it.
@@ -256,8 +255,7 @@ bool StrictWorld::accept_loss() {
   if (best == nullptr || verdict || !verdict.error().text.contains("ACCEPT-LOSS")) return false;
   ++outcome_.accepted_losses;
   // The command can only name a node that the sentinel knows.
-  if (was_reset_ && !lists_replica(*sentinels_[0], *best) &&
-      sentinels_[0]->core().primary_address("g") != best->address) {
+  if (!lists_replica(*sentinels_[0], *best) && sentinels_[0]->core().primary_address("g") != best->address) {
     for (const auto& process : sentinels_) monitor_again(*process, *best);
     if (wait_for_write(Seconds(30))) return true;
   }

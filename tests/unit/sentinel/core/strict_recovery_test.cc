@@ -56,8 +56,15 @@ TEST_F(StrictRecovery, TheNewestIsPromotedAsSoonAsAllAreBack) {
   come_back(kPrimary, '4', {4, 800}, kVoters[0]);
   ASSERT_TRUE(run_until([&] { return has_elected(); }, 2s));
   EXPECT_EQ(current(), kReplica2);
-  EXPECT_EQ(nodes[kReplica2].record->voters, (std::vector{id('4'), id('5'), id('6')}));
+  EXPECT_EQ(nodes[kReplica2].record->voters, std::vector{id('6')}) << "the others are missing some of its writes";
   EXPECT_EQ(nodes[kReplica2].record->keepers, kKeepers);
+}
+
+TEST_F(StrictRecovery, AllNodesWithTheNewestDataBecomeVoters) {
+  replicas_come_back();
+  come_back(kPrimary, '4', {4, 950}, kVoters[0]);
+  ASSERT_TRUE(run_until([&] { return has_elected(); }, 2s));
+  EXPECT_EQ(nodes[current()].record->voters, (std::vector{id('4'), id('6')}));
 }
 
 TEST_F(StrictRecovery, AMajorityWaitsForNewestDataTimeout) {
@@ -68,7 +75,7 @@ TEST_F(StrictRecovery, AMajorityWaitsForNewestDataTimeout) {
   EXPECT_THAT(advice(), HasSubstr("recovers by itself when the other voters are back, or in "));
   ASSERT_TRUE(run_until([&] { return has_elected(); }, 4s));
   EXPECT_EQ(current(), kReplica2);
-  EXPECT_EQ(nodes[kReplica2].record->voters, (std::vector{id('1'), id('5'), id('6')}));
+  EXPECT_EQ(nodes[kReplica2].record->voters, std::vector{id('6')});
 }
 
 TEST_F(StrictRecovery, ANodeThatHasLostItsFilesIsNotWaitedFor) {
@@ -163,6 +170,8 @@ TEST_F(StrictRecovery, EachPossibleLossIsAnnouncedOnce) {
   ASSERT_TRUE(run_until([&] { return has_elected(); }, 2s));
   nodes[kReplica2].identity = fmt::format(
       "strict_loss_epoch:{}\r\nstrict_loss_since:90000\r\nstrict_loss_time:90060\r\n", nodes[kReplica2].promised);
+  nodes[kReplica1].identity += fmt::format(
+      "strict_loss_epoch:{}\r\nstrict_loss_since:86400\r\nstrict_loss_time:90060\r\n", nodes[kReplica2].promised);
   tell();
   run_for(10s);
   EXPECT_EQ(times_noticed("+possible-loss"), 1);
