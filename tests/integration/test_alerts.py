@@ -136,6 +136,7 @@ def test_the_newest_data_is_away(watched):
     watched.fire("HoldfastDataWait")
     for node in dead:
         watched.start_again(node)
+    watched.group.wait_new_primary(dead[0], 40)  # They have returned empty.
     watched.settle()
 
 
