@@ -37,6 +37,7 @@ std::string names_of(const std::vector<RunId>& ids) {
 // --- The mode.
 
 void StrictMachine::configure() {
+  flushed_at_.reset();
   if (env_.config.strict != on()) env_.config.strict ? switch_on() : switch_off();
   if (std::exchange(greets_, greeting().has_value()) != greets_ && started_) (void)env_.links.kill_primary_link();
 }
@@ -658,6 +659,13 @@ bool StrictMachine::restore_committed() const {
 }
 
 // --- Time.
+
+// The host calls this after each turn. One that has only read changes nothing at a primary, whose timer covers the rest.
+void StrictMachine::aof_synced() {
+  if (!on()) return;
+  const std::pair flushed(env_.stream.offset(), env_.host.durable_replication_offset());
+  if (std::exchange(flushed_at_, flushed) != flushed || !list_) poll();
+}
 
 void StrictMachine::poll() {
   const Instant now = env_.clock.now();

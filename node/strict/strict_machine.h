@@ -54,9 +54,7 @@ class StrictMachine final : public CommitListener {
   // A client's reply must wait for proof that this node is still the primary. This raises changes_end() accordingly.
   void confirm() { asked_ = env_.stream.offset() + 1; }
   // Call when more of the AOF is on disk, or when the AOF has been turned on or off.
-  void aof_synced() {
-    if (on()) poll();
-  }
+  void aof_synced();
   void set_disk_stalls(bool stalls);  // see WriteWaits::disk_stalls
 
   // DATASET RESTORE has begun a branch. Writes are refused until it is committed, which takes a full sync.
@@ -218,6 +216,8 @@ class StrictMachine final : public CommitListener {
   Instant marked_at_{}, next_marker_ = Instant::max();
   std::optional<std::pair<int64_t, Instant>> timed_;  // a write whose commit is being timed
   metrics::LatencyHistogram commit_times_;
+  // The end of the stream and of its synced part at the last aof_synced(), unless the options have changed since.
+  std::optional<std::pair<int64_t, std::optional<int64_t>>> flushed_at_;
   bool voters_told_ = false;  // the attached replicas have been sent the record in force
 
   // As a replica.
