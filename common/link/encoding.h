@@ -9,6 +9,7 @@
 #include <cstring>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace holdfast::link {
 
@@ -40,16 +41,19 @@ inline void put_string(std::string& to, std::string_view text) {
 // Reads values from the front of a text. After a value that is incomplete or too large, ok() is false for good.
 class Reader {
  public:
-  explicit Reader(std::string_view text) : rest_(text) {}
+  explicit Reader(std::string_view text) : next_(text.data()), end_(text.data() + text.size()) {}
 
   // Accepts up to 56 bits, so that callers can add numbers and convert them to offsets without an overflow.
   uint64_t number() {
+    if (next_ != end_ && static_cast<uint8_t>(*next_) < 0x80) [[likely]]
+      return static_cast<uint8_t>(*next_++);
     uint64_t number = 0;
-    for (size_t i = 0; i < rest_.size() && i < kLongestNumber; ++i) {
-      const auto byte = static_cast<uint8_t>(rest_[i]);
-      number |= uint64_t{byte & 0x7fU} << (7 * i);
+    const char* at = next_;
+    for (unsigned shift = 0; at != end_ && shift < 7 * kLongestNumber; shift += 7) {
+      const auto byte = static_cast<uint8_t>(*at++);
+      number |= uint64_t{byte & 0x7fU} << shift;
       if (byte >= 0x80) continue;
-      rest_.remove_prefix(i + 1);
+      next_ = at;
       return number;
     }
     ok_ = false;
@@ -63,22 +67,20 @@ class Reader {
     return boost::endian::little_to_native(word);
   }
   std::string_view bytes(uint64_t count) {
-    ok_ &= count <= rest_.size();
+    ok_ &= count <= rest().size();
     if (!ok_) return {};
-    const std::string_view taken = rest_.substr(0, count);
-    rest_.remove_prefix(count);
-    return taken;
+    return {std::exchange(next_, next_ + count), count};
   }
   std::string_view string() { return bytes(number()); }
 
-  std::string_view rest() const { return rest_; }
+  std::string_view rest() const { return {next_, end_}; }
   bool ok() const { return ok_; }
-  bool finished() const { return ok_ && rest_.empty(); }
+  bool finished() const { return ok_ && next_ == end_; }
 
   static constexpr size_t kLongestNumber = 8;
 
  private:
-  std::string_view rest_;
+  const char *next_, *end_;
   bool ok_ = true;
 };
 

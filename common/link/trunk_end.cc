@@ -70,53 +70,54 @@ void TrunkEnd::reset_all() {
 
 Result<> TrunkEnd::receive(std::string_view bytes) {
   while (!bytes.empty()) {
-    if (missing_data_ > 0) {
-      const std::string_view data = bytes.substr(0, missing_data_);
-      bytes.remove_prefix(data.size());
-      missing_data_ -= data.size();
-      if (receiver_ != nullptr) take_data(*receiver_, data);
-      continue;
+    if (missing_data_ == 0) {
+      const size_t earlier = head_.size();
+      const std::string_view text = earlier == 0 ? bytes : head_.append(bytes.substr(0, kMaxSegmentHead));
+      Reader reader(text);
+      const uint64_t label = reader.number(), value = reader.number();
+      if (!reader.ok()) [[unlikely]] {
+        if (text.size() >= kMaxSegmentHead) return fail("a segment has an invalid head");
+        if (earlier == 0) head_ = bytes;
+        break;
+      }
+      bytes.remove_prefix(text.size() - reader.rest().size() - earlier);
+      if (earlier > 0) head_.clear();
+      if (const char* violation = take_head(label, value)) return fail("{}", violation);
     }
-    const size_t earlier = head_.size();
-    const std::string_view text = earlier == 0 ? bytes : head_.append(bytes.substr(0, kMaxSegmentHead));
-    Reader reader(text);
-    const uint64_t label = reader.number(), value = reader.number();
-    if (!reader.ok()) {
-      if (text.size() >= kMaxSegmentHead) return fail("a segment has an invalid head");
-      if (earlier == 0) head_ = bytes;
-      break;
-    }
-    bytes.remove_prefix(text.size() - reader.rest().size() - earlier);
-    head_.clear();
-    if (auto taken = take_head(label, value); !taken) return taken;
+    const size_t count = std::min(bytes.size(), missing_data_);
+    if (count > 0 && receiver_ != nullptr) take_data(*receiver_, {bytes.data(), count});
+    bytes.remove_prefix(count);
+    missing_data_ -= count;
   }
   if (output().size() > kMaxBacklog) return fail("the peer keeps sending without reading");
   return {};
 }
 
-Result<> TrunkEnd::take_head(uint64_t label, uint64_t value) {
+inline const char* TrunkEnd::take_head(uint64_t label, uint64_t value) {
   const auto kind = static_cast<Kind>(label & ((1U << kSegmentKindBits) - 1));
   const ChannelId id = label >> kSegmentKindBits;
-  if (kind > Kind::refund) return fail("a segment has an unknown kind");
+  static_assert(kMaxAccepted == 65536 && kSlice == 65536);
+  if (kind > Kind::refund) return "a segment has an unknown kind";
   if (kind == Kind::open) {
-    if (side_ == Side::proxy || id != last_id_ + 1) return fail("a channel was opened out of order");
-    if (channels_.size() >= kMaxAccepted) return fail("it has more than {} channels", kMaxAccepted);
+    if (side_ == Side::proxy || id != last_id_ + 1) return "a channel was opened out of order";
+    if (channels_.size() >= kMaxAccepted) return "it has more than 65536 channels";
     unaccepted_.push_back(add_channel(++last_id_).id_);
-    return {};
+    return nullptr;
   }
-  if (id == 0 || id > last_id_) return fail("a segment names a channel that was never opened");
-  Channel* const channel = find(id);  // Segments may still be on their way when this end closes a channel.
-  if (channel != nullptr && channel->reset_) return fail("a segment follows the reset of its channel");
-  if (kind != Kind::data) return channel == nullptr ? Result<>() : take_control(kind, *channel, value);
-  if (value > kSlice) return fail("a segment is longer than {} bytes", kSlice);
-  if (channel != nullptr && channel->input_ended_) return fail("data follows the end of a channel's input");
-  if (channel != nullptr && value > channel->expected_) return fail("data exceeds the window of its channel");
+  if (id == 0 || id > last_id_) return "a segment names a channel that was never opened";
+  // Segments may still be on their way when this end closes a channel.
+  Channel* const channel = receiver_ != nullptr && receiver_->id_ == id ? receiver_ : find(id);
+  if (channel != nullptr && channel->reset_) return "a segment follows the reset of its channel";
+  if (kind != Kind::data) return channel == nullptr ? nullptr : take_control(kind, *channel, value);
+  if (value > kSlice) return "a segment is longer than 65536 bytes";
+  if (channel != nullptr && channel->input_ended_) return "data follows the end of a channel's input";
+  if (channel != nullptr && value > channel->expected_) return "data exceeds the window of its channel";
   receiver_ = channel;
   missing_data_ = value;
-  return {};
+  return nullptr;
 }
 
-Result<> TrunkEnd::take_control(Kind kind, Channel& channel, uint64_t value) {
+const char* TrunkEnd::take_control(Kind kind, Channel& channel, uint64_t value) {
   Listener* const listener = channel.listener;
   switch (kind) {
     case Kind::end:
@@ -127,7 +128,7 @@ Result<> TrunkEnd::take_control(Kind kind, Channel& channel, uint64_t value) {
       if (listener != nullptr && channel.reset_) listener->writable();
       break;
     case Kind::credit:
-      if (value > kMaxWindow - channel.credit_) return fail("a credit exceeds the largest window");
+      if (value > kMaxWindow - channel.credit_) return "a credit exceeds the largest window";
       channel.credit_ += value;
       if (std::exchange(channel.asked_for_credit_, false) && listener != nullptr) listener->writable();
       break;
@@ -137,7 +138,7 @@ Result<> TrunkEnd::take_control(Kind kind, Channel& channel, uint64_t value) {
       grant(channel);
       break;
     case Kind::refund:
-      if (value > channel.expected_) return fail("a refund exceeds the credit of its channel");
+      if (value > channel.expected_) return "a refund exceeds the credit of its channel";
       channel.expected_ -= value;
       resize_window(channel, std::max(kInitialWindow, channel.expected_ + channel.unread_bytes()));
       break;
@@ -145,10 +146,10 @@ Result<> TrunkEnd::take_control(Kind kind, Channel& channel, uint64_t value) {
     case Kind::open:
       break;
   }
-  return {};
+  return nullptr;
 }
 
-void TrunkEnd::take_data(Channel& channel, std::string_view bytes) {
+inline void TrunkEnd::take_data(Channel& channel, std::string_view bytes) {
   if (channel.read_ > channel.unread_bytes()) channel.input_.erase(0, std::exchange(channel.read_, 0));
   channel.input_ += bytes;
   count_buffer(channel);
@@ -163,7 +164,7 @@ size_t TrunkEnd::read(Channel& channel, std::span<char> to) {
     channel.input_.clear();
     channel.read_ = 0;
   }
-  grant(channel);
+  if (channel.wanted_ > 0 || channel.expected_ <= channel.window_ - channel.window_ / 4) grant(channel);
   return count;
 }
 
@@ -202,12 +203,12 @@ void TrunkEnd::release(Channel& channel) {
 void TrunkEnd::put_head(Kind kind, ChannelId channel, uint64_t value) {
   char head[2 * kMaxNumberBytes];
   const char* const end = put_number(put_number(head, channel << kSegmentKindBits | std::to_underlying(kind)), value);
-  output_.append(head, static_cast<size_t>(end - head));
+  for (const char* byte = head; byte != end; ++byte) output_.push_back(*byte);
   urgent_ = true;
 }
 
 // The request for credit precedes the data, so that the peer can grant it while the data is still arriving.
-size_t TrunkEnd::begin_data(Channel& channel, size_t bytes) {
+[[gnu::flatten]] size_t TrunkEnd::begin_data(Channel& channel, size_t bytes) {
   channel.wrote_much_ |= bytes > kSmallOutput;
   if (bytes > channel.credit_ && !std::exchange(channel.asked_for_credit_, true)) {
     put_head(Kind::blocked, channel.id_, bytes - channel.credit_);
@@ -220,7 +221,7 @@ size_t TrunkEnd::begin_data(Channel& channel, size_t bytes) {
 }
 
 // Small outputs pass the queue, in which large ones take turns with a slice each.
-bool TrunkEnd::takes_turn(Channel& channel, size_t bytes) {
+inline bool TrunkEnd::takes_turn(Channel& channel, size_t bytes) {
   const size_t backlog = output().size();
   const bool has_turn = std::exchange(channel.has_turn_, false) || channel.has_priority;
   if (has_turn ? backlog < kBacklogForTurns
@@ -247,9 +248,13 @@ void TrunkEnd::end_output(Channel& channel) { put_head(Kind::end, channel.id_, 0
 
 void TrunkEnd::sent(size_t count) {
   sent_ += count;
-  if (sent_ < output().size()) return;
-  output_.erase(0, std::exchange(sent_, 0));
-  urgent_ &= !output_.empty();
+  if (sent_ == output_.size()) {
+    output_.clear();
+    sent_ = 0;
+    urgent_ = false;
+  } else if (sent_ >= output().size()) {
+    output_.erase(0, std::exchange(sent_, 0));
+  }
 }
 
 void TrunkEnd::tend() {

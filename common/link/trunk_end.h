@@ -106,12 +106,13 @@ class TrunkEnd {
   size_t begin_data(Channel& channel, size_t bytes);
   void add_data(std::string_view bytes) { output_ += bytes; }
   void end_output(Channel& channel);
-  std::string_view output() const { return std::string_view(output_).substr(sent_); }
+  std::string_view output() const { return {output_.data() + sent_, output_.size() - sent_}; }
   // Returns whether the output is worth a packet. A small credit is not, and waits for other segments.
   bool must_send() const { return urgent_; }
   void sent(size_t count);
   // Lets the next channels write that wait for room in the output. Returns whether it should be called again soon.
   bool give_turns();
+  bool has_queue() const { return !queue_.empty(); }
 
   // Returns credit and frees memory that the channels have not needed since the last call.
   void tend();
@@ -122,8 +123,9 @@ class TrunkEnd {
 
  private:
   Channel& add_channel(ChannelId id);
-  Result<> take_head(uint64_t label, uint64_t value);
-  Result<> take_control(Kind kind, Channel& channel, uint64_t value);
+  // These return how the peer has broken the protocol, or null.
+  const char* take_head(uint64_t label, uint64_t value);
+  const char* take_control(Kind kind, Channel& channel, uint64_t value);
   void take_data(Channel& channel, std::string_view bytes);
   void grant(Channel& channel);
   void resize_window(Channel& channel, size_t bytes);

@@ -102,11 +102,13 @@ std::optional<Refusal> parse_refusal(std::string_view error) {
   return found == kRefusals.end() ? Refusal::ended : static_cast<Refusal>(found - kRefusals.begin());
 }
 
-void put_chunk_head(std::string& to, const ChunkHead& head) {
-  const char bytes[] = {static_cast<char>(head.kind), static_cast<char>(head.body_bytes),
-                        static_cast<char>(head.body_bytes >> 8), static_cast<char>(head.body_bytes >> 16)};
-  to.append(bytes, sizeof bytes);
-  put_word(to, head.acknowledged);
+std::array<char, ChunkHead::kBytes> bytes_of(const ChunkHead& head) {
+  std::array<char, ChunkHead::kBytes> bytes{static_cast<char>(head.kind), static_cast<char>(head.body_bytes),
+                                            static_cast<char>(head.body_bytes >> 8),
+                                            static_cast<char>(head.body_bytes >> 16)};
+  const uint64_t word = boost::endian::native_to_little(head.acknowledged);
+  std::memcpy(&bytes[4], &word, sizeof word);
+  return bytes;
 }
 
 std::optional<ChunkHead> parse_chunk_head(std::string_view bytes) {

@@ -3,6 +3,7 @@
 // docs/formats/proxy-link.md has the layouts, and docs/internals/proxy.md explains the protocol.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -93,7 +94,7 @@ struct ChunkHead {
   size_t body_bytes = 0;
   uint64_t acknowledged = 0;  // the number of the last frame that the proxy has received
 };
-void put_chunk_head(std::string& to, const ChunkHead& head);
+std::array<char, ChunkHead::kBytes> bytes_of(const ChunkHead& head);
 std::optional<ChunkHead> parse_chunk_head(std::string_view bytes);
 
 // The first chunk after a resume. The input that follows is the notes, and then the client's own from `keep` on.

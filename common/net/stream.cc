@@ -35,7 +35,8 @@ class Stream::Notifier final : public WatchedDescriptor,
     if (early_input_) read_again();
   }
 
-  void read_again() {
+  // The functions that post are kept out of line, so that input_arrived() stays cheap.
+  [[gnu::noinline]] void read_again() {
     if (begin(read_pending_)) boost::asio::post(executor(), reader());
   }
 
@@ -86,11 +87,16 @@ class Stream::Notifier final : public WatchedDescriptor,
     } else {
       read_again();
     }
-    if (std::exchange(write_needs_input_, false)) boost::asio::post(executor(), writer());
+    if (write_needs_input_) write_again();
   }
 
   void output_possible() override {
-    if (write_pending_) boost::asio::post(executor(), writer());
+    if (write_pending_) write_again();
+  }
+
+  [[gnu::noinline]] void write_again() {
+    write_needs_input_ = false;
+    boost::asio::post(executor(), writer());
   }
 
   bool may_buffer_more() const override { return events_.may_buffer_more(); }

@@ -60,6 +60,7 @@ bool Channel::has_unread_input() {
 }
 
 net::Transfer Channel::write_some(std::string_view bytes) {
+  if (bytes.size() < kWorthNoCopy) return trunk_->write(state_, bytes);
   iovec piece{const_cast<char*>(bytes.data()), bytes.size()};  // NOLINT(cppcoreguidelines-pro-type-const-cast)
   return trunk_->write(state_, {&piece, 1});
 }
@@ -164,25 +165,37 @@ bool Trunk::receive() {
 
 // --- Output.
 
-net::Transfer Trunk::write(TrunkEnd::Channel& channel, std::span<iovec> pieces) {
+// `add` passes on as many of the bytes as it is told.
+template <class Add>
+net::Transfer Trunk::write(TrunkEnd::Channel& channel, size_t bytes, const Add& add) {
   if (end_.output().size() >= TrunkEnd::kSlice) send();
   if (channel.is_reset()) return {.status = net::IoStatus::failed};
   flush_soon();
-  size_t bytes = 0;
-  for (const iovec& piece : pieces) bytes += piece.iov_len;
   if (bytes == 0) return {};
   const size_t count = end_.begin_data(channel, bytes);
   if (count == 0) return {.status = net::IoStatus::wants_write};
-  size_t skipped = count >= kWorthNoCopy ? send_directly(pieces, count) : 0;
-  size_t left = count - skipped;
-  for (auto piece = pieces.begin(); left > 0; ++piece) {
-    const size_t from = std::min(skipped, piece->iov_len), length = std::min(left, piece->iov_len - from);
-    end_.add_data({static_cast<const char*>(piece->iov_base) + from, length});
-    skipped -= from;
-    left -= length;
-  }
+  add(count);
   if (channel.has_priority) send();
   return {.count = count};
+}
+
+net::Transfer Trunk::write(TrunkEnd::Channel& channel, std::string_view bytes) {
+  return write(channel, bytes.size(), [&](size_t count) { end_.add_data({bytes.data(), count}); });
+}
+
+net::Transfer Trunk::write(TrunkEnd::Channel& channel, std::span<iovec> pieces) {
+  size_t bytes = 0;
+  for (const iovec& piece : pieces) bytes += piece.iov_len;
+  return write(channel, bytes, [&](size_t count) {
+    size_t skipped = count >= kWorthNoCopy ? send_directly(pieces, count) : 0;
+    size_t left = count - skipped;
+    for (auto piece = pieces.begin(); left > 0; ++piece) {
+      const size_t from = std::min(skipped, piece->iov_len), length = std::min(left, piece->iov_len - from);
+      end_.add_data({static_cast<const char*>(piece->iov_base) + from, length});
+      skipped -= from;
+      left -= length;
+    }
+  });
 }
 
 // Sends the output, and the first `bytes` of the pieces after it. Returns how many of those the socket has taken. If it
@@ -204,7 +217,7 @@ size_t Trunk::send_directly(std::span<iovec> pieces, size_t bytes) {
 
 // A failed write does not close the trunk by itself, because the peer's last segments may still be in the socket.
 void Trunk::send() {
-  while (is_open() && !end_.output().empty() && !stream_.waits_writable()) {
+  while (!end_.output().empty() && is_open() && !stream_.waits_writable()) {
     const net::Transfer sent = stream_.write_some(end_.output());
     if (sent.must_wait()) return stream_.wait_writable(sent.status);
     end_.sent(sent.is_over() ? end_.output().size() : sent.count);
@@ -223,7 +236,7 @@ void Trunk::flush_soon() {
 void Trunk::flush() {
   to_flush_ = false;
   if (end_.must_send()) send();
-  if (end_.give_turns()) flush_soon();
+  if (end_.has_queue() && end_.give_turns()) flush_soon();
   if (retired_ && is_idle()) close();
 }
 

@@ -78,6 +78,9 @@ class Trunk final : public std::enable_shared_from_this<Trunk>, private net::Str
   void writable() override;
   bool receive();  // returns whether it has emptied the socket
   std::unique_ptr<Channel> accept_channel();
+  template <class Add>
+  net::Transfer write(link::TrunkEnd::Channel& channel, size_t bytes, const Add& add);
+  net::Transfer write(link::TrunkEnd::Channel& channel, std::string_view bytes);  // copies them
   net::Transfer write(link::TrunkEnd::Channel& channel, std::span<iovec> pieces);
   size_t send_directly(std::span<iovec> pieces, size_t bytes);
   void send();
@@ -91,9 +94,9 @@ class Trunk final : public std::enable_shared_from_this<Trunk>, private net::Str
   const bool encrypted_;
   link::TrunkEnd end_;
   net::Stream stream_;
-  std::unique_ptr<net::Transport> closed_;  // the socket, after close()
-  bool to_read_ = false, to_flush_ = false;
-  bool unconfirmed_ = false;  // An end that has arrived with the last bytes raises no event.
+  std::unique_ptr<net::Transport> closed_;   // the socket, after close()
+  bool to_read_ = false, to_flush_ = false;  // Both stay set once Trunks has let go of this trunk.
+  bool unconfirmed_ = false;                 // An end that has arrived with the last bytes raises no event.
   bool retired_ = false;
   uint32_t idle_ticks_ = 0;
 };

@@ -44,21 +44,13 @@ size_t Trunks::count_idle() const {
       std::ranges::count_if(all_, [](const auto& trunk) { return trunk->is_open() && trunk->is_idle(); }));
 }
 
-void Trunks::read_soon(Trunk& trunk) {
-  to_read_.push_back(trunk.shared_from_this());
-  request_turn_();
-}
-
-void Trunks::flush_soon(Trunk& trunk) {
-  to_flush_.push_back(trunk.shared_from_this());
-  request_turn_();
-}
-
 void Trunks::read_listed() {
   working_.swap(to_read_);
-  for (const auto& trunk : working_) {
+  for (Trunk* trunk : working_) {
     const bool emptied = trunk->receive();
-    while (auto channel = trunk->accept_channel()) accept_(std::move(channel));
+    while (trunk->end_.has_unaccepted()) {
+      if (auto channel = trunk->accept_channel()) accept_(std::move(channel));
+    }
     trunk->to_read_ = false;
     if (!emptied) trunk->readable();
   }
@@ -67,15 +59,28 @@ void Trunks::read_listed() {
 
 void Trunks::flush_listed() {
   working_.swap(to_flush_);
-  for (const auto& trunk : working_) {
+  bool has_closed = false;
+  for (Trunk* trunk : working_) {
     trunk->flush();
-    if (!trunk->is_open()) std::erase(all_, trunk);
+    has_closed |= !trunk->is_open();
   }
   working_.clear();
+  if (has_closed) remove_closed();
+}
+
+// A closed trunk lives on for its channels, and must not return to the lists.
+void Trunks::remove_closed() {
+  const auto is_closed = [](const auto& trunk) { return !trunk->is_open(); };
+  std::erase_if(to_read_, is_closed);
+  std::erase_if(to_flush_, is_closed);
+  for (const auto& trunk : all_) {
+    if (is_closed(trunk)) trunk->to_read_ = trunk->to_flush_ = true;
+  }
+  std::erase_if(all_, is_closed);
 }
 
 void Trunks::tick() {
-  std::erase_if(all_, [](const auto& trunk) { return !trunk->is_open(); });
+  remove_closed();
   const bool tends = ++ticks_ % kTicksToTend == 0;
   for (const auto& trunk : all_) trunk->tick(tends);
   if (all_.empty()) return warned_at_.reset();

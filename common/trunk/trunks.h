@@ -43,10 +43,16 @@ class Trunks {
 
  private:
   friend class Trunk;
-  using List = std::vector<std::shared_ptr<Trunk>>;
 
-  void read_soon(Trunk& trunk);
-  void flush_soon(Trunk& trunk);
+  void read_soon(Trunk& trunk) {
+    to_read_.push_back(&trunk);
+    request_turn_();
+  }
+  void flush_soon(Trunk& trunk) {
+    to_flush_.push_back(&trunk);
+    request_turn_();
+  }
+  void remove_closed();
   void read_listed();
   void flush_listed();
   void tick();
@@ -58,7 +64,8 @@ class Trunks {
   const Accept accept_;
   const link::TrunkEnd::Side side_;
   std::vector<char> buffer_;  // for every read
-  List all_, to_read_, to_flush_, working_;
+  std::vector<std::shared_ptr<Trunk>> all_;
+  std::vector<Trunk*> to_read_, to_flush_, working_;  // of all_
   net::Timer timer_;
   uint64_t ticks_ = 0;
   std::optional<uint64_t> warned_at_;  // in ticks

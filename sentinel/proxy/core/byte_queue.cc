@@ -2,7 +2,10 @@
 
 #include <sys/mman.h>
 
+#include <array>
 #include <new>
+#include <span>
+#include <utility>
 
 namespace holdfast::sentinel::proxy {
 
@@ -11,6 +14,26 @@ namespace {
 constexpr size_t kMappedFrom = 2 * 1024 * 1024;  // below this, the heap is faster because it reuses its pages
 constexpr size_t kMappingStep = 256 * 1024;      // a multiple of every page size
 constexpr size_t kSmallestCapacity = 64;
+
+// Each batch of a pipelining client fills and empties two queues, and malloc is slow for blocks above 1 KB. So the last two
+// such blocks are kept for the next batch.
+constexpr size_t kSmallestSpare = 1024, kLargestSpare = 16 * 1024;
+constinit thread_local std::array<std::span<char>, 2> spare_blocks;
+
+std::span<char> take_block(size_t bytes) {
+  for (std::span<char>& spare : spare_blocks) {
+    if (spare.size() >= bytes && spare.size() <= bytes + bytes / 4) return std::exchange(spare, {});
+  }
+  return {new char[bytes], bytes};
+}
+
+void return_block(std::span<char> block) {
+  if (block.size() >= kSmallestSpare && block.size() <= kLargestSpare) {
+    if (!spare_blocks[0].empty()) std::swap(spare_blocks[0], spare_blocks[1]);
+    std::swap(spare_blocks[0], block);
+  }
+  delete[] block.data();
+}
 
 char* checked_mapping(void* address) {
   if (address == MAP_FAILED) throw std::bad_alloc();
@@ -34,7 +57,9 @@ void ByteQueue::reallocate(size_t capacity) {
     next.data_ = checked_mapping(::mmap(nullptr, capacity, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
     (void)::madvise(next.data_, capacity, MADV_NOHUGEPAGE);  // unused capacity must not become resident
   } else {
-    next.data_ = new char[next.capacity_];
+    const std::span<char> block = take_block(next.capacity_);
+    next.data_ = block.data();
+    next.capacity_ = block.size();
   }
   view().copy(next.data_, size());
   next.end_ = size();
@@ -56,7 +81,7 @@ void ByteQueue::deallocate() {
   if (mapped_) {
     (void)::munmap(data_, capacity_);
   } else {
-    delete[] data_;
+    return_block({data_, capacity_});
   }
   data_ = nullptr;
   capacity_ = 0;

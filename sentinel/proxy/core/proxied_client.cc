@@ -279,6 +279,7 @@ void ProxiedClient::take_output(std::string_view bytes, Instant now) {
   if (accepted_) take_frames(bytes, now);
   if (state_ == State::held || state_ == State::ended) return;
   if (state_ == State::relayed || raw_) return to_client_.append(bytes);
+  if (bytes.empty()) return;
   if (partial.empty()) return partial_.append(bytes);
   partial.take(partial.size() - bytes.size());
   partial_ = std::move(partial);
@@ -400,9 +401,8 @@ bool ProxiedClient::take_welcome(const Frame& frame, Instant now) {
 // --- Chunks.
 
 void ProxiedClient::add_chunk(ChunkHead::Kind kind, std::string_view body) {
-  std::string head;
-  link::put_chunk_head(head, {kind, body.size(), claim_->frames});
-  to_node_.append(head);
+  const auto head = link::bytes_of({kind, body.size(), claim_->frames});
+  to_node_.append({head.data(), head.size()});
   to_node_.append(body);
   must_acknowledge_ = false;
 }
@@ -450,8 +450,7 @@ bool ProxiedClient::report_deliveries(std::string_view deliveries) {
 }
 
 ByteQueue& ProxiedClient::to_node() {
-  const bool has_news = next_ < received_ || must_acknowledge_ || sends_no_more() || !replayed_notes_.empty();
-  if (state_ == State::linked && has_news) add_input_chunks();
+  if (has_news_for_link()) add_input_chunks();
   return to_node_;
 }
 

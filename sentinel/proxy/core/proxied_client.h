@@ -79,6 +79,7 @@ class ProxiedClient {
   bool takes_output() const;
   void take_output(std::string_view bytes, Instant now);
   ByteQueue& to_node();
+  bool has_bytes_for_node() const { return !to_node_.empty() || has_news_for_link(); }  // or may have
   // The connection has failed or could not be made. `switched`: the proxy has closed it for another primary.
   void link_lost(bool switched, Instant now);
   // Lets requests wait for a busy script beyond the hold time. Returns whether that has added output for the primary.
@@ -162,6 +163,10 @@ class ProxiedClient {
   void drop_input_before(uint64_t position);
   void begin_relay();
   void try_again(std::string_view error);
+  bool has_news_for_link() const {
+    return state_ == State::linked &&
+           (next_ < received_ || must_acknowledge_ || sends_no_more() || !replayed_notes_.empty());
+  }
   void add_input_chunks();
   void add_chunk(link::ChunkHead::Kind kind, std::string_view body);
 

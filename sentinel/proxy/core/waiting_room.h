@@ -53,6 +53,7 @@ class WaitingRoom {
   std::optional<Instant> deadline() const;
   // Returns since when no attempt has succeeded; nothing while the primary serves.
   const std::optional<Instant>& down_since() const { return down_since_; }
+  bool has_queue() const { return !waiting_.empty(); }
   bool keeps_clients_waiting() const { return down_since_ || attempts_ > 0 || !waiting_.empty(); }
   // Returns whether the primary's host does not respond, and a direct connection to it would still be open.
   bool is_unreachable() const { return unreachable_ && !refused_; }

@@ -147,16 +147,18 @@ bool Client::read_node(std::span<char> buffer, Instant now) {
 }
 
 void Client::write(Instant now) {
-  if (has_client() && !client_.write(core.to_client())) {
+  if (has_client() && !core.to_client().empty() && !client_.write(core.to_client())) {
     // What it has sent is still passed on.
     client_.close();
     core.end_input(now);
   }
   if (!has_client()) core.to_client().clear();
   if (node_.stream == nullptr) return;
-  while (!node_deaf_ && !node_.stream->waits_writable() && !core.to_node().empty()) {
+  while (core.has_bytes_for_node() && !node_deaf_ && !node_.stream->waits_writable()) {
+    ByteQueue& bytes = core.to_node();
+    if (bytes.empty()) break;  // They are beyond the link's window.
     // The last replies may still be in the socket, and the read finds the failure behind them.
-    if (!node_.write(core.to_node())) node_deaf_ = node_.pending = true;
+    if (!node_.write(bytes)) node_deaf_ = node_.pending = true;
   }
   if (core.state() == State::relayed && core.sends_no_more() && core.to_node().empty() && !node_deaf_) {
     const net::IoStatus status = node_.stream->shutdown();
@@ -173,8 +175,6 @@ net::SendBatch::Output Client::output_for_batch() {
   batched_ = replies ? &core.to_client() : &core.to_node();
   return {stream->fd(), batched_->view()};
 }
-
-bool Client::has_more_to_read() { return input_to_read() > 0 || output_to_read() > 0; }
 
 void Client::confirm() {
   for (Side* side : {&client_, &node_}) side->pending |= std::exchange(side->unconfirmed, false);

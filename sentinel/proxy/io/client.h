@@ -59,7 +59,10 @@ class Client {
   // For net::SendBatch. write() must follow.
   net::SendBatch::Output output_for_batch();
   void sent_in_batch(size_t count) { batched_->take(count); }
-  bool has_more_to_read();
+  bool has_client_events() const { return client_.pending; }
+  bool has_node_events() const { return node_.pending; }
+  bool has_more_to_read() { return (client_.pending && input_to_read() > 0) || output_to_read() > 0; }
+  bool has_state_to_follow() const { return core.state() != known_state || known_state == ProxiedClient::State::held; }
   // An end of the stream that arrives with the last bytes raises no event, so each socket needs one more read in the end.
   bool needs_confirmation() const { return client_.unconfirmed || node_.unconfirmed; }
   void confirm();

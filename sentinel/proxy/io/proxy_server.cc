@@ -117,34 +117,38 @@ void ProxyServer::turn() {
   now_ = clock_.now();
   trunks_.trunks().read();
   serving_.swap(scheduled_);
-  for (size_t first = 0; first < serving_.size(); first += kGroup) {
-    const auto group = std::span(serving_).subspan(first, std::min(kGroup, serving_.size() - first));
-    for (Client* client : group) read(*client);
-    send_batch_.send(group);
-    for (Client* client : group) serve(*client);
-  }
+  serving_.size() == 1 ? serve(*serving_.front()) : serve_in_groups();
   serving_.clear();
   reads_.admit(now_);
-  if (const auto id = budget_.take_wakeup()) serve_soon(*find(*id));
+  if (const auto id = budget_.has_queue() ? budget_.take_wakeup() : std::nullopt) serve_soon(*find(*id));
   if (std::exchange(deliveries_are_urgent_, false) || deliveries_.size() >= kDeliveryBatch) report_deliveries();
-  primary_.admit(now_);
+  if (primary_.has_queue()) primary_.admit(now_);
   trunks_.trunks().flush();
   turn_posted_ = false;
   if (!scheduled_.empty() || trunks_.trunks().has_work()) request_turn();
   if (draining_since_) stop_if_drained();
 }
 
+void ProxyServer::serve_in_groups() {
+  for (size_t first = 0; first < serving_.size(); first += kGroup) {
+    const auto group = std::span(serving_).subspan(first, std::min(kGroup, serving_.size() - first));
+    for (Client* client : group) read(*client);
+    send_batch_.send(group);
+    for (Client* client : group) serve(*client);
+  }
+}
+
 void ProxyServer::read(Client& client) {
-  client.read_client(buffer_, now_);
-  follow_state(client);
-  client.read_node(buffer_, now_);
+  if (client.has_client_events()) client.read_client(buffer_, now_);
+  if (client.has_state_to_follow()) follow_state(client);
+  if (client.has_node_events()) client.read_node(buffer_, now_);
   if (client.core.has_urgent_delivery()) [[unlikely]] {
     client.core.collect_deliveries(deliveries_);
     deliveries_are_urgent_ = true;
   }
   if (const uint64_t tag = client.core.take_foreign_cursor()) [[unlikely]]
     reads_.follow_cursor(client, tag, now_);
-  follow_state(client);
+  if (client.has_state_to_follow()) follow_state(client);
 }
 
 void ProxyServer::serve(Client& client) {
@@ -157,7 +161,7 @@ void ProxyServer::serve(Client& client) {
   // A client that leaves during an outage has given up on its requests.
   if (core.input_ended() && core.state() == State::held && route_of(client).is_down()) core.end(std::nullopt);
   if (draining_since_) client.drain(*draining_since_, now_);
-  follow_state(client);
+  if (client.has_state_to_follow()) follow_state(client);
   client.memory.count();
   if (core.state() == State::ended && client.finish(now_)) return remove(client);
   client.scheduled = false;

@@ -69,6 +69,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   void turn();
   void read(Client& client);
   void serve(Client& client);
+  void serve_in_groups();
   void follow_state(Client& client);
   void state_changed(Client& client);
   void note_arrival(Client& client);

@@ -54,6 +54,7 @@ class Upstream final : public Route {
   void make_urgent(Client& client) { room_.make_urgent(*client.ticket); }
   void leave(Client& client) override;
   void admit(Instant now);
+  bool has_queue() const { return room_.has_queue(); }  // Without one, admit() does nothing.
   void attempt_succeeded(Client& client) override;
   void attempt_failed(Client& client, std::string_view problem) override;
   bool is_down() const override { return down_since().has_value(); }

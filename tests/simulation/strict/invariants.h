@@ -43,7 +43,7 @@ class Invariants {
   void check_copy(const HoldfastNode& node);
   void fenced(const RunId& copy, uint64_t epoch, const DataPosition& at);
   void counts(const RunId& copy, const HoldfastNode& primary, int64_t offset);
-  // The node has crashed with `before` in memory, although the group could not afford to lose its vote.
+  // The node has crashed with `before` in memory, and has lost its vote.
   void forfeits(const Dataset& before, const Dataset& on_disk);
   // The node has restarted from its own files, and had this voter ID before.
   void restarted(const HoldfastNode& node, const RunId& before);

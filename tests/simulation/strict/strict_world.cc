@@ -189,7 +189,10 @@ void StrictWorld::crash(HoldfastNode& node, HoldfastNode::Crash how, bool silent
   const bool keeps_vote = node.is_kept() || (how == HoldfastNode::Crash::killed && node.survives_kill());
   if (!keeps_vote && !may_lose(node)) return;
   has_lost_voter_ |= !keeps_vote;
+  const Dataset before = node.entries();
   restart(node, how, silently, down_for);
+  // The other voters may yet be cut off for longer than newest-data-timeout.
+  if (!keeps_vote && node.disk().aof) invariants_.forfeits(before, node.disk().aof->entries());
 }
 
 void StrictWorld::restart(HoldfastNode& node, HoldfastNode::Crash how, bool silently, Nanos down_for) {

@@ -8,9 +8,8 @@ namespace holdfast::link {
 namespace {
 
 std::string chunk(std::string_view body, uint64_t acknowledged = 0, ChunkHead::Kind kind = ChunkHead::Kind::input) {
-  std::string text;
-  put_chunk_head(text, {kind, body.size(), acknowledged});
-  return text.append(body);
+  const auto head = bytes_of({kind, body.size(), acknowledged});
+  return std::string(head.begin(), head.end()).append(body);
 }
 
 Result<std::string> receive(NodeEnd& end, std::string bytes) {

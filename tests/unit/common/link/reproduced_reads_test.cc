@@ -22,8 +22,7 @@ class ReproducedReads : public ::testing::Test {
     end.close_frame(reply, 0, 0);
   }
   void acknowledge(uint64_t number) {
-    std::string bytes;
-    put_chunk_head(bytes, {.acknowledged = number});
+    auto bytes = bytes_of({.acknowledged = number});
     ASSERT_TRUE(end_.unwrap(bytes));
   }
   // Returns whether the receipt is abridged if the reads now give this reply.

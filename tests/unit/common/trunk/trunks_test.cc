@@ -82,5 +82,15 @@ TEST_F(BusyTrunk, TheEndOfAChannelIsFoundBehindTheInputOfOthers) {
   EXPECT_TRUE(channels_[0]->shared()->has_unread_input());
 }
 
+TEST_F(BusyTrunk, AChannelThatOutlivesItsTrunkLeavesNoWork) {
+  socket_ = net::OwnedDescriptor();
+  run_turn();
+  trunks_.flush();
+  ASSERT_EQ(trunks_.count(), 0);
+  EXPECT_EQ(channels_[0]->write_some("late").status, net::IoStatus::failed);
+  channels_.clear();
+  EXPECT_FALSE(trunks_.has_work());
+}
+
 }  // namespace
 }  // namespace holdfast::trunk

@@ -25,5 +25,17 @@ TEST(ByteQueue, KeepsItsBytesOnTheHeapAndInAMapping) {
   EXPECT_EQ(queue.memory_bytes(), 0);
 }
 
+TEST(ByteQueue, ReusesTheBlockOfAnEarlierBatchOnlyIfItFits) {
+  ByteQueue queue, other;
+  queue.append(std::string(2000, 'a'));
+  const char* const block = queue.view().data();
+  queue.clear();
+  other.append(std::string(1100, 'b'));
+  EXPECT_NE(other.view().data(), block);
+  queue.append(std::string(1900, 'c'));
+  EXPECT_EQ(queue.view().data(), block);
+  EXPECT_EQ(queue.view(), std::string(1900, 'c'));
+}
+
 }  // namespace
 }  // namespace holdfast::sentinel::proxy
