@@ -154,11 +154,11 @@ void StrictMachine::note_last_epoch() {
 Result<> StrictMachine::give(const EpochPromise& next) {
   if (auto saved = state_file_.save(next.kept()); !saved) {
     // A full disk must not block a failover. Without its saved state, a voter may promise in memory, because it then loses
-    // its ID in a crash. The only voter of a group cannot afford that.
+    // its ID in a crash. The only voter of a group cannot afford that, except for a record that adds another.
     const auto& last = next.kept().records;
     const bool is_only_voter =
         last && last->published.epoch >= next.kept().marked && last->published.voters.size() == 1;
-    const bool optional = !list_ && !is_only_voter;
+    const bool optional = !is_only_voter && (!list_ || list_->record().voters.size() == 1);
     if (!optional || !state_file_.forget()) return fail("ERR The promise cannot be saved: {}", saved.error().text);
   }
   promise_ = next;
@@ -222,9 +222,10 @@ void StrictMachine::maintain_state_file(Instant now) {
   const auto synced = env_.host.durable_replication_offset();
   const bool wanted = on() && synced && (alone || env_.config.syncs_each_write);
   // While the AOF cannot be written, for example on a full disk, nothing more is acknowledged. The AOF then holds all that
-  // ever was, and a restarted process must still find its voter ID beside it.
+  // ever was, and a restarted process must still find its voter ID beside it, until a replica can become a voter instead.
   // A fenced voter acknowledges nothing either, and may be the only one: it must survive a second crash.
-  const bool stays = ((alone && env_.config.has_log) || fenced()) && state_file_.kept() && state_file_.in_place();
+  const bool is_needed = alone && env_.config.has_log && (wanted || !list_->can_add_voter(now));
+  const bool stays = (is_needed || fenced()) && state_file_.kept() && state_file_.in_place();
   if (!wanted && !stays && now >= forget_again_ && !state_file_.forget()) forget_again_ = now + Seconds(1);
   if (!wanted && !state_file_.kept()) synced_from_.reset();
   if ((wanted || state_file_.kept()) && !synced_from_) synced_from_ = env_.stream.offset();

@@ -226,6 +226,12 @@ std::vector<RunId> VoterList::settled_copies(Instant now) const {
   return found;
 }
 
+bool VoterList::can_add_voter(Instant now) const {
+  return record_.voters.size() == 1 && std::ranges::any_of(copies_, [&](const auto& entry) {
+           return has_settled(entry.second, now) && entry.second.acked >= committed_;
+         });
+}
+
 std::optional<RunId> VoterList::settled_copy(Instant now) {
   if (now - newer_.at >= kSettled) older_ = std::exchange(newer_, Sample{end_, now});
   if (record_.voters.size() >= GroupRecord::kMaxMembers) return std::nullopt;

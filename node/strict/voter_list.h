@@ -76,6 +76,8 @@ class VoterList {
   Instant deadline() const { return deadline_; }  // Instant::max() if nothing is due
   // Whether this copy must be kept, or a change of the list waits until it is.
   bool must_keep_own_copy() const { return must_keep_; }
+  // Returns whether this is the only voter, and a replica that has settled has all that was committed.
+  bool can_add_voter(Instant now) const;
 
   // --- State, as of the last advance().
   // What may be answered; 0 before the marker is committed. Never goes back.

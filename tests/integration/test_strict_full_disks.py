@@ -5,6 +5,7 @@ import shutil
 import subprocess
 
 import pytest
+import redis
 
 import hosts
 from fault_group import Member
@@ -73,3 +74,30 @@ def test_a_replica_with_a_new_volume_takes_over(space: Workspace) -> None:
         poll(lambda: client("SET other v") == "OK", 60, "the group accepts writes", 0.1)
         assert client("GET k") == "v"
         poll(lambda: status().count(" disk error ") == 2, 60, "the status names the full disks", 0.2)
+
+
+@pytest.mark.parametrize("files", ["*", long("*.state*")], ids=["all-files", "state-file"])
+def test_a_lone_primary_with_a_full_disk_adds_the_replicas_that_return(space: Workspace, files: str) -> None:
+    if reason := hosts.available():
+        pytest.skip(reason)
+    with contextlib.ExitStack() as ends:
+        group = ShippedGroup(space, ends, recommended=True)
+        client = ends.enter_context(group.proxy_client())
+        primary = poll(group.primary, 60, "all agree on a primary")
+        replicas = [node for node in group.nodes if node is not primary]
+        for node in replicas:
+            node.process.kill()
+        poll(lambda: client("SET k alone") == "OK" and primary.info()["strict_state"] == "alone", 60, "the primary is alone", 0.1)
+        primary.disk(f"write ENOSPC {files}")
+        ends.callback(primary.process.kill)
+        if files == "*":
+            with primary.client() as direct:
+                with contextlib.suppress(redis.RedisError):
+                    direct.incr("n")
+                poll(lambda: direct.info("persistence")["aof_last_write_status"] == "err", 60, "the AOF has no room")
+        for node in replicas:
+            node.start(wait=False)
+        poll(lambda: (now := group.primary()) and now.info()["strict_state"] == "on", 60, "a replica is a voter", 0.1)
+        with group.proxy_client() as client:
+            poll(lambda: client("SET other v") == "OK", 60, "the group accepts writes", 0.1)
+            assert client("GET k") == "alone"
