@@ -189,7 +189,9 @@ void StrictWorld::crash(HoldfastNode& node, HoldfastNode::Crash how, bool silent
   const bool keeps_vote = node.is_kept() || (how == HoldfastNode::Crash::killed && node.survives_kill());
   if (!keeps_vote && !may_lose(node)) return;
   has_lost_voter_ |= !keeps_vote;
-  const Dataset before = node.entries();
+  // During a slow read, a voter also acknowledges the writes that it has only received.
+  const HoldfastNode* source = node.has_unapplied_stream() ? newest_primary() : nullptr;
+  const Dataset before = (source != nullptr ? *source : node).entries();
   restart(node, how, silently, down_for);
   // The other voters may yet be cut off for longer than newest-data-timeout.
   if (!keeps_vote && node.disk().aof) invariants_.forfeits(before, node.disk().aof->entries());
