@@ -396,3 +396,10 @@ def test_a_refusal_of_sentinel_member_is_logged_and_the_documented_permission_en
             client.execute_command("ACL", "SETUSER", "peer", joined)
     group.wait_settled()
     assert first.sentinel.log().count(warning) == 1
+
+
+def test_the_first_primary_is_not_a_node_with_priority_0(space: Workspace) -> None:
+    group = JoinedGroup(space, regenerate=False)
+    for member, priority in zip(group.members, (0, 0, 100)):
+        (member.volume / "node.conf").write_text(group.conf("node") + f"replica-priority {priority}\n")
+    assert group.start() is group.members[2]

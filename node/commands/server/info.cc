@@ -87,6 +87,7 @@ std::string option_value(Node& node, std::string_view name) {
 // Sentinels compare these between the nodes of a group. Their ACL allows neither CONFIG GET nor ACL LIST.
 void compared_settings(InfoWriter& out, Node& node) {
   out.field("config_appendfsync", option_value(node, "appendfsync"));
+  out.field("config_replica_priority", option_value(node, "replica-priority"));
   out.field("config_save", option_value(node, "save"));
   out.field("config_databases", option_value(node, "databases"));
   out.field("config_bf_error_rate", option_value(node, "bf-error-rate"));

@@ -220,6 +220,8 @@ ReplicaCandidate MonitoredPrimary::candidate(const Node& replica, const Timings&
     const Node& other = *each.second;
     return missing_modules(replica.info.settings, other.info.settings) && other.info_current && follows_primary(other);
   };
+  const int32_t priority =
+      replica.info.role == Role::primary ? replica.info.priority_as_primary : replica.info.priority;
   ReplicaCandidate candidate{
       .address = replica.address,
       .run_id = replica.run_id,
@@ -227,7 +229,7 @@ ReplicaCandidate MonitoredPrimary::candidate(const Node& replica, const Timings&
       .connected = replica.command.up(),
       .last_ok = replica.command.last_ok,
       .info_at = replica.info_current ? replica.info_at : std::nullopt,
-      .priority = replica.affiliation.is_unlisted() ? 0 : replica.info.priority,
+      .priority = replica.affiliation.is_unlisted() ? 0 : priority,
       .offset = replica.info.role == Role::primary ? replica.info.primary_offset : replica.info.offset,
       .place = place_of(replica),
       .loading = replica.info.loading,

@@ -30,6 +30,7 @@ std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const N
   if (const std::string_view why = why_unreachable(node); !why.empty()) return why;
   if (!counts_as_voter(p, node, record)) {
     if (node.affiliation.is_unlisted()) return "follower";
+    if (node.info.priority == 0) return "priority-zero";
     return node.info.strict && !node.info.strict->former_copies.empty() ? "lost-vote" : "no-voter";
   }
   if (chosen == nullptr || !chosen->info.strict) return "suitable";

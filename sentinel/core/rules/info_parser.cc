@@ -195,6 +195,10 @@ void parse_field(NodeInfo& info, std::string_view key, std::string_view value, b
     if (const auto priority = parse_int64(value)) {
       info.priority = static_cast<int32_t>(std::clamp<int64_t>(*priority, INT32_MIN, INT32_MAX));
     }
+  } else if (key == "config_replica_priority") {
+    // A primary with priority 0 may be the only node with the data, so it only ranks last.
+    const int64_t priority = parse_int64(value).value_or(100);
+    info.priority_as_primary = priority > 0 && priority < INT32_MAX ? static_cast<int32_t>(priority) : INT32_MAX;
   } else if (key == "slave_repl_offset") {
     info.offset = parse_uint64(value).value_or(0);
   } else if (key == "master_repl_offset") {

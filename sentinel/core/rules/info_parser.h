@@ -85,8 +85,9 @@ struct NodeInfo {
   bool syncing = false;                  // a full sync is in progress
   std::optional<Seconds> link_down_for;  // master_link_down_since_seconds; empty if it is -1 (never up)
   Seconds uptime{0};
-  int32_t priority = 100;  // slave_priority, replica_priority
-  uint64_t offset = 0;     // slave_repl_offset
+  int32_t priority = 100;             // slave_priority, replica_priority
+  int32_t priority_as_primary = 100;  // The nodes of a new joined group all start as primaries.
+  uint64_t offset = 0;                // slave_repl_offset
   bool announced = true;
   // Of both: the history its data belongs to, and the one before, which is the same below fork_offset.
   std::optional<RunId> replication_id;
