@@ -296,7 +296,10 @@ Result<> TrunkEnd::restore(std::string_view text) {
   urgent_ = !output_.empty();
   missing_data_ = reader.number();
   const ChannelId receiver = reader.number();
-  bool valid = head_.size() < kMaxSegmentHead;
+  Reader head(head_);
+  head.number();
+  head.number();
+  bool valid = !head.ok() && head_.size() < kMaxSegmentHead;  // A complete head would have been taken.
   while (valid && reader.ok() && !reader.finished()) {
     const ChannelId id = reader.number();
     const size_t window = reader.number();

@@ -311,6 +311,13 @@ class RandomTrunk {
   std::array<std::array<std::string, kChannels>, 2> written_;
 };
 
+TEST(TrunkEnd, ASavedStateWithACompleteHeadIsInvalid) {
+  using namespace std::string_view_literals;
+  WindowBudget budget;
+  EXPECT_TRUE(TrunkEnd(TrunkEnd::Side::proxy, budget).restore("\x08\x01\x08\0\0\0"sv));
+  EXPECT_FALSE(TrunkEnd(TrunkEnd::Side::proxy, budget).restore("\x08\x03\x08\x01x\0\0\0"sv));
+}
+
 TEST(TrunkEnd, EveryByteArrivesOnceAndInOrderAndNoWriterIsForgotten) {
   for (uint64_t seed = 1; seed <= 300 && !HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
