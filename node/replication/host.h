@@ -61,6 +61,7 @@ class ReplicationHost : public FullSyncHost, public RoleHost {
     bool only_with_keys = false;  // refuse a payload without keys if the data set has some
     History present;              // If the payload is missing any of these writes, the dataset is kept in a file first.
     HistoryPosition payload;      // Its header may add the previous replication ID.
+    History source = {};          // This has all earlier IDs, if the primary has told them.
     std::function<void(uint64_t bytes)> loaded_up_to = {};  // reports progress: bytes before this are not read again
   };
   virtual void load_payload(const std::string& path, LoadTerms terms,

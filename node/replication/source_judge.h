@@ -45,6 +45,7 @@ class SourceJudge {
   virtual bool accepts_full_sync(const HistoryPosition& payload) = 0;
   // Returns whether the payload of that full sync must be refused if it turns out to have no keys.
   virtual bool needs_keys() const = 0;
+  virtual History source_history() const { return {}; }  // as told in the handshake; empty for Redis and Valkey
   virtual void refused_empty(const HistoryPosition& payload) = 0;
   // Call once the stream follows the source's history, after a full sync or +CONTINUE.
   virtual void linked() = 0;

@@ -98,6 +98,7 @@ class Membership final : public SourceJudge {
   bool accepts(const Source& source) override;
   bool accepts_full_sync(const HistoryPosition& payload) override;
   bool needs_keys() const override { return needs_keys_; }
+  History source_history() const override { return source_.identity ? source_.identity->history : History{}; }
   void refused_empty(const HistoryPosition& payload) override;
   void linked() override;
 

@@ -83,7 +83,7 @@ def test_a_restarted_primary_without_writes_of_its_own_keeps_nothing(space, pers
     assert kept(old) == []
 
 
-@pytest.mark.parametrize("promoted", [False, True], ids=["same-primary", "new-primary"])
+@pytest.mark.parametrize("promoted", [0, 1, 3], ids=["same-primary", "new-primary", "several-failovers"])
 def test_a_replica_that_lags_keeps_nothing(space, promoted):
     conf = CONF.replace('save ""', "save 3600 1") + "repl-backlog-size 16kb\n"
     old, new = pair(space, conf)
@@ -93,10 +93,14 @@ def test_a_replica_that_lags_keeps_nothing(space, promoted):
         client.save()
     late.signal(signal.SIGKILL)
     late.wait_exit()
-    primary = new if promoted else old
-    with primary.client() as client:
-        if promoted:
+    primary, other = old, new
+    for failover in range(promoted):
+        if failover > 0:
+            follow_node(other, primary)
+        primary, other = other, primary
+        with primary.client() as client:
             client.replicaof("no", "one")
+    with primary.client() as client:
         for number in range(40):  # more than the stream keeps
             client.set(f"more:{number}", "x" * 1000000)
     late = space.node("late", conf + f"replicaof 127.0.0.1 {primary.port}\n")

@@ -341,6 +341,7 @@ void PrimaryLink::perform(link_action::Load& action) {
                                          .only_with_keys = env_.judge.needs_keys(),
                                          .present = env_.stream.data_history(),
                                          .payload = action.position,
+                                         .source = env_.judge.source_history(),
                                          .loaded_up_to = [this](uint64_t bytes) { spool_.forget_below(bytes); }};
   env_.host.load_payload(spool_.path(), terms,
                          [this, alive = alive_, number, position = action.position](const auto& loaded) {

@@ -37,6 +37,13 @@ ReplicationHost::LoadedPayload payload_of(const RdbLoad& loaded) {
 // `header`: the position that the payload itself states, if it has been read.
 bool lacks_writes(const ReplicationHost::LoadTerms& terms, const std::optional<ReplicationPosition>& header) {
   const auto& [id, offset] = terms.payload;
+  if (terms.source.branch() == id) {
+    // What a restore has replaced on purpose is missing all the same.
+    const std::vector<Branch>& all = terms.source.branches;
+    const auto restored = std::ranges::find(all.rbegin(), all.rend(), true, &Branch::supersedes);
+    const History since{{restored == all.rend() ? all.begin() : std::prev(restored.base()), all.end()}, offset, offset};
+    if (since.descends_from(terms.present)) return false;
+  }
   const HistoryPosition former =
       header && header->id == id ? HistoryPosition{header->former_id, header->former_offset} : HistoryPosition{};
   return !History::of_redis(id, former.id, std::min(former.offset, offset) + 1, offset).descends_from(terms.present);
