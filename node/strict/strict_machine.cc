@@ -383,7 +383,7 @@ void StrictMachine::begin_epoch(const GroupRecord& record, const std::vector<Run
   voters_told_ = false;
   primarys_record_.reset();
   wanted_ = INT64_MAX;
-  keep_again_ = now;  // there is a marker now
+  keep_again_ = publish_again_ = now;  // there is a marker now
   ended_.reset();
   list_.emplace(record, copy(), end_, state_file_.kept(), now);
   for (const RunId& other : copies) list_->attached(other, now);
@@ -751,12 +751,12 @@ bool StrictMachine::publish_records(Instant now) {
   const LastRecords& last = *promise_->kept().records;
   const GroupRecord& published = list_->published();
   const bool is_new = published.version != last.published.version;
-  if ((!is_new && list_->record().version == last.in_force.version) || now < keep_again_) return false;
+  if ((!is_new && list_->record().version == last.in_force.version) || now < publish_again_) return false;
   if (promises_must_wait()) return false;
   EpochPromise next = *promise_;
   next.remember({list_->record(), published});
   if (!give(next)) {
-    keep_again_ = now + Seconds(1);
+    publish_again_ = now + Seconds(1);
     return false;
   }
   if (is_new) {

@@ -189,9 +189,9 @@ class StrictMachine final : public CommitListener {
   VoterStateFile state_file_;
   VoterTraces traces_;  // of a voter that does not sync each write
   std::optional<int64_t> synced_from_;
-  Instant keep_again_{}, forget_again_{};  // when to retry after a failure
-  Instant note_synced_at_{};               // when to save the synced offset again
-  bool syncs_ = false;                     // the host was asked to sync each write
+  Instant keep_again_{}, forget_again_{}, publish_again_{};  // when to retry after a failure
+  Instant note_synced_at_{};                                 // when to save the synced offset again
+  bool syncs_ = false;                                       // the host was asked to sync each write
   bool disk_stalls_ = false;
   bool stall_in_aof_ = false;  // the AOF has been given something to sync since the disk began to stall
   Instant next_probe_{};

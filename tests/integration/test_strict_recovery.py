@@ -134,6 +134,23 @@ def test_a_majority_recovers_after_the_timeout_and_later_data_is_kept(space: Wor
         assert any((late.node.folder / "kept-data").rglob("*")), "the writes that only this node had are kept"
 
 
+def test_a_full_disk_on_the_node_with_the_newest_data_does_not_stop_the_recovery(space: Workspace) -> None:
+    with written_group(space) as (group, writer):
+        newest = group.wait_primary()
+        writer.wait_write(time.time() + 2.5)
+        lengths = {path: path.stat().st_size for node in group.replicas() for path in node.folder.glob("appendonlydir/*.incr.aof")}
+        writer.wait_write(time.time() + 2.5)
+        group.cut_power(group.machines, settled=True)
+        for path, length in lengths.items():
+            os.truncate(path, min(length, path.stat().st_size))
+        safe = newest.written()
+        newest.disk("write ENOSPC *.state*")
+        group.boot(group.machines)
+        writer.wait_write(time.time())
+        newest.disk()
+        assert safe and not writer.take_lost().keys() & safe
+
+
 def test_a_node_that_returns_empty_from_a_power_cut_is_not_waited_for(space: Workspace) -> None:
     with written_group(space) as (group, writer):
         wiped = group.replicas()[0]
