@@ -202,6 +202,9 @@ Result<> Fencing::is_possible(const MonitoredPrimary& p, ElectionCause cause, co
     if (target == nullptr || !reports_voter_id(*target) || target->s_down || target->info.loading)
       return fail("NOGOODSLAVE No suitable replica to promote");
     if ((there < needed || !has_keepers) && !missing_to_rebuild(p).empty()) return {};
+    // The only voter cannot add another while its disk hangs.
+    const bool is_alone = known != nullptr && known->voters.size() == 1 && counts_as_voter(p, *p.node, *known);
+    if (is_alone && p.node->has_bad_disk() && !target->has_bad_disk()) return {};
     return fail("ERR No data has to be lost: enough voters with the newest data can be reached. Leave ACCEPT-LOSS out");
   }
   if (!has_keepers) {

@@ -315,6 +315,25 @@ TEST_F(SickStrictPrimary, KeepsItsRoleIfOnlyItAndAnAbsentVoterMayHaveTheLastWrit
   EXPECT_EQ(harness.nodes[kPrimary].state, "on");
 }
 
+TEST_F(SickStrictPrimary, AnOperatorCanReplaceTheOnlyVoterIfItsDiskHangs) {
+  GroupRecord& record = *harness.nodes[kPrimary].record;
+  record.voters = {harness.nodes[kPrimary].copy};
+  ++record.version;
+  const auto accept_loss = [&] {
+    auto outcome = harness.core.failover("mymaster", {.target = kReplica1, .accepts_loss = true}, harness.now);
+    harness.perform(std::move(outcome.actions));
+    return outcome.result;
+  };
+  run(2s);
+  EXPECT_FALSE(accept_loss());
+  waits[kPrimary] = {.disk = ScriptedWaits::kHung};
+  run(10s);
+  ASSERT_EQ(primary(), kPrimary);
+  ASSERT_TRUE(accept_loss());
+  run(3s);
+  EXPECT_EQ(primary(), kReplica1);
+}
+
 TEST(WriteWaitsInInfo, MalformedAndHugeValuesDoNoHarm) {
   EXPECT_FALSE(parse_info("write_wait_disk_ms:-1\r\nwrite_slow_for_ms:x\r\n").waits.reported);
   EXPECT_EQ(parse_info("write_slow_for_ms:18446744073709551615\r\n").waits.slow_for, Millis(int64_t{1} << 36));
