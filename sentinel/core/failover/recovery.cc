@@ -40,6 +40,15 @@ bool may_find_more_data(const MonitoredPrimary& p, const GroupRecord& record) {
   return may_find;
 }
 
+// Another sentinel's CLIENT KILL closes our connection too, which says nothing about the node.
+bool is_reconnecting(const MonitoredPrimary& p) {
+  bool found = false;
+  for_each_member(p, [&](const Node& node) {
+    found |= node.info.strict && !node.s_down && (!node.command.up() || !node.info_current);
+  });
+  return found;
+}
+
 // The group may have lost what any of the crashed voters had not synced.
 PossibleLoss reported_loss(const MonitoredPrimary& p) {
   PossibleLoss loss = p.strict->loss;
@@ -116,10 +125,10 @@ void watch_recovery(Step& step, MonitoredPrimary& p) {
   const GroupRecord* record = newest_known_record(p);
   const bool serves = reports_voter_id(*p.node) && p.node->responds() && p.node->info.strict->serves();
   const auto recovery = record != nullptr && !serves ? recovery_of(p, *record) : std::nullopt;
-  if (!recovery || !recovery->has_majority) {
+  if (recovery && recovery->has_majority) {
+    if (!strict.majority_back_since) strict.majority_back_since = step.now;
+  } else if (!recovery || !is_reconnecting(p)) {
     strict.majority_back_since.reset();
-  } else if (!strict.majority_back_since) {
-    strict.majority_back_since = step.now;
   }
 
   strict.loss = reported_loss(p);

@@ -15,6 +15,7 @@ namespace holdfast::simulation {
 
 void Invariants::check_copy(const HoldfastNode& node) {
   Copy& copy = copies_[node.copy()];
+  copy.seen_at = node.world().now();
   const std::string& name = node.name();
   const uint64_t promised = node.role().strict().promised();
   if (promised < copy.promised) fail_(fmt::format("{} forgets its promise of {}", name, copy.promised));
@@ -50,9 +51,13 @@ void Invariants::forfeits(const Dataset& before, const Dataset& on_disk) {
 void Invariants::restarted(const HoldfastNode& node, const RunId& before) {
   if (node.copy() == before) return;
   Copy& copy = copies_[node.copy()];
-  copy.former_ids = copies_[before].former_ids;
+  const Copy& former = copies_[before];
+  copy.former_ids = former.former_ids;
   copy.former_ids.insert(before);
-  copy.started_at = node.world().now();
+  // A stand-in that restarts before the sentinels find it down does not prolong their wait.
+  const Instant now = node.world().now();
+  const bool was_standing_in = !former.former_ids.empty() && former.counted == DataPosition{};
+  copy.started_at = was_standing_in && now - former.seen_at < kLongestUnnoticed ? former.started_at : now;
 }
 
 void Invariants::reports(const HoldfastNode& node) {
@@ -198,7 +203,9 @@ void Invariants::check_held(const HoldfastNode& primary, const GroupRecord& reco
   if (static_cast<size_t>(holders) <= acks_needed(record.voters.size())) {
     fail_(fmt::format("only {} of {} voters have {}", holders, record.voters.size(), text_of(needed)));
   }
-  if (record.voters.size() == 1 && !primary.is_kept()) fail_("the only voter would not survive a power failure");
+  // A full disk may cost the primary its state file in the turn in which it publishes a record with another voter.
+  if (primary.list()->published().voters.size() == 1 && !primary.is_kept())
+    fail_("the only voter would not survive a power failure");
 }
 
 void Invariants::in_force(const GroupRecord& record) {

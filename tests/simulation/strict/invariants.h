@@ -36,6 +36,7 @@ class HoldfastNode;
 class Invariants {
  public:
   static constexpr Seconds kNewestDataTimeout{20};
+  static constexpr Seconds kLongestUnnoticed{4};  // down-after-milliseconds, and a ping period before and after it
 
   explicit Invariants(std::function<void(const std::string&)> fail) : fail_(std::move(fail)) {}
 
@@ -83,7 +84,7 @@ class Invariants {
     DataPosition owed;  // the last entry in that; a restart may go back over the repeated markers after it
     std::map<uint64_t, DataPosition> fenced;  // by epoch
     std::set<RunId> former_ids;               // of the same files
-    Instant started_at{};
+    Instant started_at{}, seen_at{};
     bool is_wiped = false;
   };
   struct Epoch {

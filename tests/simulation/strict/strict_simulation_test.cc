@@ -56,6 +56,11 @@ TEST(StrictSimulation, ARecoveryWaitsForTheRightVoters) {
   }
 }
 
+// The sentinels keep telling a fenced stand-in to follow the former primary, and each attempt closes their connections.
+TEST(StrictSimulation, AClosedConnectionDoesNotPostponeARecovery) {
+  run_seeds({841597575, 1}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
+}
+
 // A second leader is elected just after the recovery has saved its record, and has not seen the node with the newest data.
 TEST(StrictSimulation, AFailoverThatOvertakesARecoveryKeepsTheNewestData) {
   for (const uint64_t first : {188095257U, 188098170U}) {
