@@ -115,7 +115,9 @@ void consider_failover(Step& step, MonitoredPrimary& p) {
     return;
   }
   if (const auto& pending = candidacy.pending_order) return stand_for_election(step, p, pending->cause, pending->order);
-  if (waits_for_data(step, p)) {
+  // A new sentinel may learn of the failed primary from a peer before it has found the only node that has the data.
+  const bool is_searching = p.joined && p.has_primary() && p.joined->is_searching && !p.joined->had_all_nodes;
+  if (is_searching || waits_for_data(step, p)) {
     candidacy.candidate_at.reset();
     return;
   }

@@ -136,6 +136,7 @@ void Joining::count_members(Step& step, MonitoredPrimary& p, const Reports& repo
   std::erase_if(nodes, [](const NamedNode& node) { return node.loading; });
   has_majority_of_nodes_ = Roster(p).speak_for_group(nodes.size());
   joined.has_all_nodes = nodes.size() >= size_;
+  joined.had_all_nodes |= joined.has_all_nodes;
   joined.primary_has_left =
       joined.has_all_nodes && std::ranges::find(nodes, p.node->address, &NamedNode::address) == nodes.end();
   const bool search_is_over = heard_majority_at_ && step.due(*heard_majority_at_ + p.settings.down_after);

@@ -35,6 +35,7 @@ struct JoinedGroup {
   Endpoint saved_primary = no_primary();
   bool has_all_nodes = false;      // group-size nodes are present, so no other node needs to be waited for
   bool has_all_sentinels = false;  // the same for the sentinels
+  bool had_all_nodes = false;      // has_all_nodes has been true since this sentinel started
   bool primary_has_left = false;   // all nodes are present, and none of them is at the primary's address
   bool peer_reaches_more = false;  // another sentinel reaches more nodes than this one
   bool is_searching = true;        // the missing nodes have not had down-after-milliseconds to be found

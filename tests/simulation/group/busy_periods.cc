@@ -1,4 +1,6 @@
 // The events of a GroupWorld in which a node runs a slow command.
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "tests/simulation/group/group_world.h"
@@ -22,7 +24,11 @@ void GroupWorld::sit_out_slow_command() {
   const Millis duration = between(500, kBusyTimeout.count() - 200);
   node(host).run_slow_command(duration);
   run_for(duration / 2);
-  if (chance(0.3)) {
+  // For a minute, the isolation guard also counts a sentinel that has been replaced, and then cannot spare another.
+  const bool counts_former_sentinel =
+      node(host).role().info().contains("known_sentinels:") &&
+      !node(host).role().info().contains(fmt::format("known_sentinels:{}\r", main_.sentinels.size()));
+  if (chance(0.3) && !counts_former_sentinel) {
     SentinelProcess& restarted = sentinel_at(any_of(main_.sentinels));
     restarted.crash();
     restart_later(restarted, between(10, 1000));

@@ -49,6 +49,10 @@ TEST(GroupSimulation, ARebuiltNodeIsNotPromotedBetweenItsConversionAndItsSync) {
   run_seeds({188079512, 1}, group_history());
 }
 
+TEST(GroupSimulation, ARebuiltSentinelFindsTheSurvivingNodeBeforeItFailsOver) {
+  run_seeds({889256822, 1}, group_history());
+}
+
 TEST(GroupSimulation, OneSeedIsOneHistory) { expect_deterministic({1, 8}, group_history()); }
 
 struct GroupMistake {

@@ -141,6 +141,11 @@ GroupWorld::Group& GroupWorld::start_drill() {
 void GroupWorld::start_drill_beside_member() {
   Group& drill = copy_volumes();
   const size_t member = chance(0.5) ? primary_ : any_of(replicas()), taker = any_of(drill.nodes);
+  if (!shape_.nodes_list_members) {  // The group can claim the node only at an address that its DNS name still lists.
+    main_.dns_answer.clear();
+    for (const size_t host : main_.nodes) main_.dns_answer.push_back(node(host).address.host);
+    main_.dns_expires = now() + Seconds(5);
+  }
   node(member).save();
   kill(member);
   sentinel_at(member).crash();
