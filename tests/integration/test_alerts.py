@@ -13,6 +13,7 @@ from faulty_disk import Disk
 from harness import ROOT, Group, Workspace, erase_boot_memory, free_port, poll
 from prometheus_server import RULES, Prometheus, rules_in_a_hurry
 from proxies import PlainClient, start_proxy
+from settling import settled
 from sites import Sites
 from test_newest_data import wait_seen
 from test_node_troubles import NODE, watch
@@ -76,8 +77,11 @@ class Watched:
         self.seen |= set(alerts)
 
     def settle(self):
-        self.group.primary = self.primary()
-        self.group.wait_settled(40)
+        def is_settled():  # A failover may still be on its way, so the primary is looked up each time.
+            self.group.primary = self.primary()
+            return settled(self.group.nodes, self.group.primary, self.group.sentinels, self.group.name)
+
+        poll(is_settled, 40, "the group has settled", 0.05)
         poll(lambda: not self.prometheus.firing(), 40, "no alert is left", 0.2)
 
 
@@ -136,7 +140,6 @@ def test_the_newest_data_is_away(watched):
     watched.fire("HoldfastDataWait")
     for node in dead:
         watched.start_again(node)
-    watched.group.wait_new_primary(dead[0], 40)  # They have returned empty.
     watched.settle()
 
 
