@@ -64,6 +64,11 @@ bool takes_itself_for_follower(const MonitoredPrimary& p, const Node& node) {
   return p.joined && !node.affiliation.is_unlisted() && node.info.member->members.empty();
 }
 
+// A sentinel that has just started may have a DNS answer without this voter, which must not lose its vote for that.
+bool may_be_missing_member(const MonitoredPrimary& p, const Node& node) {
+  return p.joined && !p.joined->has_all_nodes && p.is_strict() && counts_as_voter(p, node, *p.strict->record);
+}
+
 bool inherits_entries(const MonitoredPrimary& p, const Node& node) {
   return p.joined && node.info_current && node.info.member && node.info.member->identity.inherits;
 }
@@ -82,7 +87,7 @@ bool is_known_only_by_link(const MonitoredPrimary& p, const Node& replica) {
 GroupTerms GroupOrders::terms_for(const Step& step, const MonitoredPrimary& p, const Node& node) {
   GroupTerms terms{.id = p.group.id, .epoch = *p.config_epoch, .branch = p.tenure.branch, .name = p.name};
   // A member behind NAT would not recognize its address in the list, so a follower is told by getting no list at all.
-  if (node.affiliation.is_unlisted() && &node != p.node.get()) return terms;
+  if (node.affiliation.is_unlisted() && &node != p.node.get() && !may_be_missing_member(p, node)) return terms;
   if (inherits_entries(p, node)) terms.entries = p.joined->sentinel_entries;
   terms.members.push_back(step.shown(p.node->address));
   for (const auto& [address, replica] : p.replicas) {

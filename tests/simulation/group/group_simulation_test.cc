@@ -53,6 +53,8 @@ TEST(GroupSimulation, ARebuiltSentinelFindsTheSurvivingNodeBeforeItFailsOver) {
   run_seeds({889256822, 1}, group_history());
 }
 
+TEST(GroupSimulation, AnIncompleteDnsAnswerCostsNoVoterItsVote) { run_seeds({376910327, 1}, group_history()); }
+
 TEST(GroupSimulation, OneSeedIsOneHistory) { expect_deterministic({1, 8}, group_history()); }
 
 struct GroupMistake {

@@ -213,7 +213,8 @@ void StrictWorld::start(HoldfastNode& node) {
 
 // A node whose state file cannot be written may not know its last voter ID afterwards, and then needs an operator.
 void StrictWorld::crash_with_own_files(HoldfastNode& node, HoldfastNode::Crash how, Nanos down_for) {
-  if (!node.is_strict_member() || node.disk().states.full || now() < state_is_saved_at_[node.host]) return;
+  const bool has_state_file = !node.disk().states.full && !node.disk().states.files.empty();
+  if (!node.is_strict_member() || !has_state_file || now() < state_is_saved_at_[node.host]) return;
   node.finish_slow_read();  // Only writes that the node has applied can be declared lost.
   const Dataset before = node.entries();
   const bool is_kept = node.is_kept();
