@@ -147,7 +147,7 @@ MUTATIONS = [
              "return has_our_name && !is_supervised_by_others(step, p, member) && !has_parted_from_us(step, p, node);",
              "return true;"),
     Mutation("retired-hosts-take-a-member", group("boot_retired_majority"), "sentinel/core/joining/member_search.cc",
-             "return others.size() >= majority_of(p.joined->size);", "return false;"),
+             "return Roster(p).speak_for_group(others.size());", "return false;"),
     Mutation("nodes-inherit-no-entries", group("link_drill"), "node/role/membership.cc",
              ".inherits = inherits_entries(),", ".inherits = false,"),
     # An ID belongs to one running process.
