@@ -1,4 +1,4 @@
-# For a guide, see docs/operating/kubernetes.md.
+# For a guide, see docs/operating/kubernetes.md. Install new releases with values-recommended.yaml.
 
 # A parent chart's values for all its dependencies. This chart reads these three:
 #   imageRegistry: the registry, unless image.repository names one
@@ -29,6 +29,14 @@ retiring: 0
 # `appendfsync always` to node.config.
 strictMode: false
 
+# The Redis version that the nodes report and behave like. If this is empty, they report 7.4.0 but behave like 7.0. Keep it
+# once you have data: from 7.2, a script that stored 19.989999999999998 writes 19.99, and no longer finds such an element.
+redisVersion: ""
+
+# Changes by ACL SETUSER, ACL DELUSER and CONFIG SET reach all nodes, and survive failovers and restarts. The hashes of those
+# users' passwords are then in the volumes and backups.
+replicateSettings: true
+
 # Milliseconds for which a primary may be silent before it is replaced. A primary that is running a slow command does not
 # count as silent. Without strictMode, a primary that is isolated for this long also refuses writes.
 downAfterMilliseconds: 1000
@@ -50,6 +58,9 @@ commonAnnotations: {}
 service:
   # ClusterIP (the default), NodePort or LoadBalancer.
   type: ""
+  # ClientIP keeps each client on one proxy, which can then reject the retries of a request that caused a failover. That is
+  # the default, except for a LoadBalancer, which has None because AWS and OCI would give it no address.
+  sessionAffinity: ""
   annotations: {}
   labels: {}
 
@@ -104,6 +115,9 @@ persistence:
   size: 8Gi
   # The default is the cluster's default class.
   storageClass: ""
+  # For the PersistentVolumeClaims, which do not get commonAnnotations and commonLabels.
+  annotations: {}
+  labels: {}
 
 backup:
   # When to save an RDB file of the primary, in cron's format, such as "@hourly". The volume keeps the 24 most recent files,
@@ -117,6 +131,8 @@ backup:
   reader: false
   resources:
     requests: {cpu: 100m, memory: 64Mi}
+  extraEnv: []
+  extraEnvFrom: []
   annotations: {}
   labels: {}
   nodeSelector: {}
@@ -133,6 +149,15 @@ node:
   #     appendonly no
   #     save ""
   config: ""
+  # Entries for the container's env and envFrom. HOLDFAST_* variables override the config file.
+  extraEnv: []
+  extraEnvFrom: []
+  # Fields that override those of the chart's probes, such as {timeoutSeconds: 10}. `enabled: false` removes a probe, except
+  # for readiness. There is a startup probe only if you set one of its fields. It succeeds once the node has loaded its data,
+  # so allow enough time. The liveness probe succeeds during the load.
+  livenessProbe: {}
+  readinessProbe: {}
+  startupProbe: {}
   extraVolumeMounts: []
 
 sentinel:
@@ -144,12 +169,20 @@ sentinel:
   #     sentinel busy-timeout shop-holdfast.default 30000
   #     sentinel sick-timeout shop-holdfast.default 10000
   config: ""
+  # As for the node.
+  extraEnv: []
+  extraEnvFrom: []
+  livenessProbe: {}
+  readinessProbe: {}
+  startupProbe: {}
   extraVolumeMounts: []
 
 # The pods of the members.
 members:
   # Never put two members on one machine. Otherwise the scheduler only prefers different machines and zones.
   requireSeparateMachines: false
+  # These replace the preference for different machines and zones. The default labelSelector matches the members.
+  topologySpreadConstraints: []
   # Time for the handover and the last save.
   terminationGracePeriodSeconds: 120
   annotations: {}
@@ -176,6 +209,13 @@ proxy:
     limits: {memory: 512Mi}
   # Additional lines for proxy.conf. Keep proxy-max-memory, which the chart sets to 256mb, below the memory limit.
   config: ""
+  # As for the node and the members.
+  extraEnv: []
+  extraEnvFrom: []
+  livenessProbe: {}
+  readinessProbe: {}
+  startupProbe: {}
+  topologySpreadConstraints: []
   extraVolumeMounts: []
   annotations: {}
   labels: {}
@@ -187,7 +227,7 @@ proxy:
   extraContainers: []
 
 replicaReads:
-  # A Service, <name>-read, whose clients the replicas serve. It accepts no writes.
+  # A Service, <name>-read, whose clients the replicas serve. It accepts no writes. Changing this restarts the proxies.
   enabled: true
   # Prefer the proxies and replicas in the client's zone. The pods need the label topology.kubernetes.io/zone, which
   # Kubernetes copies from their machines if its feature gate PodTopologyLabelsAdmission is on.
@@ -232,6 +272,15 @@ networkPolicy:
   sites: []
 
 monitoring:
+  auth:
+    # Require a password for the metrics and live pages, but not for health checks. The PodMonitor sends it; give it to any
+    # other scraper first. Images up to 0.5.0 ignore it, and stay open.
+    enabled: false
+    # If this is empty, the chart generates a password, as it does for auth.password. Its Secret is <name>-http.
+    password: ""
+    # A Secret of your own instead.
+    existingSecret: ""
+    existingSecretKey: password
   # A PodMonitor and a PrometheusRule, for the Prometheus Operator. The alerts cover all groups, so enable them only once.
   podMonitor: false
   alerts: false

@@ -18,9 +18,12 @@ pytestmark = pytest.mark.ours
 CHART = ROOT / "deploy/helm"
 PASSWORD = {"auth": {"password": "secret"}}
 BACKUP = {"backup": {"schedule": "@hourly", "existingClaim": "backups", "reader": True}}
+RECOMMENDED = yaml.safe_load((CHART / "values-recommended.yaml").read_text())
+RECOMMENDED["monitoring"]["auth"]["password"] = "scraper"  # Rendering cannot generate it.
 EVERYTHING = {
     **BACKUP, "serviceAccount": {"create": True},
     "replicas": 5, "retiring": 2, "strictMode": True, "downAfterMilliseconds": 1_000_000, "groupName": "mymaster",
+    "redisVersion": "8.0.1",
     "image": {"tag": "1.0", "pullSecrets": ["registry"]},
     "auth": {"existingSecret": "own", "existingSecretKey": "redis-password"},
     "tls": {"existingSecret": "certificate", "authClients": True},
@@ -32,10 +35,11 @@ EVERYTHING = {
     "proxy": {"config": "maxclients 100", "imageTag": "0.9", "receipts": False},
     "replicaReads": {"preferSameZone": True},
     "networkPolicy": {"enabled": True, "monitoring": [{"namespaceSelector": {}}]},
-    "monitoring": {"podMonitor": True, "alerts": True, "dashboard": True, "labels": {"release": "prometheus"}},
+    "monitoring": {"podMonitor": True, "alerts": True, "dashboard": True, "labels": {"release": "prometheus"},
+                   "auth": {"enabled": True, "existingSecret": "scraper", "existingSecretKey": "token"}},
 }
 LEAST = {"auth": {"enabled": False}, "persistence": {"enabled": False}, "node": {"resources": None}, "replicaReads": {"enabled": False}}
-each_shape = pytest.mark.parametrize("values", [{}, EVERYTHING, LEAST], ids=["defaults", "everything", "least"])
+each_shape = pytest.mark.parametrize("values", [{}, RECOMMENDED, EVERYTHING, LEAST], ids=["defaults", "recommended", "everything", "least"])
 
 
 def helm(*arguments, values, chart=CHART):
@@ -60,6 +64,10 @@ def pod_templates(objects):
     return [objects[key]["spec"]["template"] for key in (("StatefulSet", "shop-holdfast"), ("Deployment", "shop-holdfast-proxy"))]
 
 
+def containers_of(objects: dict) -> dict[str, dict]:
+    return {each["name"]: each for pod in pod_templates(objects) for each in pod["spec"]["containers"] + pod["spec"].get("initContainers", [])}
+
+
 @each_shape
 def test_helm_lint_finds_nothing(values):
     done = helm("lint", "--strict", values=values)
@@ -76,8 +84,9 @@ def test_each_container_accepts_its_config_file(values, tmp_path):
     objects, certificates = render(values), Certificates(tmp_path)
     authority, certificate, key = (path.read_text() for path in certificates.client_files("server"))
     contents = {"config": objects["ConfigMap", "shop-holdfast"]["data"], "auth": {"passwords": "one\ntwo"}, "data": {},
+                "http": {"password": "scraper"},
                 "tls": {"ca.crt": authority, "tls.crt": certificate, "tls.key": key}}
-    containers = [each for pod in pod_templates(objects) for each in pod["spec"]["containers"] + pod["spec"].get("initContainers", [])]
+    containers = containers_of(objects).values()
     assert len(containers) == 3
     for container in containers:
         root = tmp_path / container["name"]
@@ -91,7 +100,9 @@ def test_each_container_accepts_its_config_file(values, tmp_path):
             for name, text in contents[mount["name"]].items():
                 (directory / name).write_text(moved(text))
         program, *arguments = map(moved, container["command"])
-        done = subprocess.run([BIN / program, *arguments, "--check-config"], capture_output=True, text=True, check=False)
+        variables = {each["name"]: moved(each["value"]).replace("$(POD_NAMESPACE)", "default")
+                     for each in container.get("env", []) if "value" in each}
+        done = subprocess.run([BIN / program, *arguments, "--check-config"], env=variables, capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
 
 
@@ -163,6 +174,21 @@ def test_objects_that_are_restored_into_another_namespace_name_only_its_services
     ({"tls": {"authClients": True}}, "tls.existingSecret"),
     ({"node": {"config": "hz 20\n ReplicaOf old 6379"}}, "node.config must not set ReplicaOf"),
     ({"sentinel": {"config": "sentinel monitor a b 6379 2"}}, "sentinel.config"),
+    ({"redisVersion": 7.4}, "redisVersion"),
+    ({"node": {"config": "replicate-settings no"}}, "node.config must not set replicate-settings"),
+    ({"node": {"extraEnv": [{"name": "HOLDFAST_STRICT_MODE", "value": "no"}]}}, "node.extraEnv must not set HOLDFAST_STRICT_MODE"),
+    ({"proxy": {"extraEnv": [{"name": "HOLDFAST_PROXY_PORT", "value": "1"}]}}, "proxy.extraEnv must not set HOLDFAST_PROXY_PORT"),
+    ({"sentinel": {"extraEnv": [{"name": "POD_NAMESPACE", "value": "a"}]}}, "sentinel.extraEnv sets POD_NAMESPACE"),
+    ({"node": {"extraEnv": [{"name": "COUNT", "value": 1}]}}, "node.extraEnv.0.value"),
+    ({"node": {"readinessProbe": {"enabled": False}}}, "node.readinessProbe"),
+    ({"proxy": {"livenessProbe": {"timeout": 1}}}, "proxy.livenessProbe"),
+    ({"members": {"topologySpreadConstraints": [{"maxSkew": 1}]}}, "members.topologySpreadConstraints"),
+    ({"service": {"sessionAffinity": "Cookie"}}, "service.sessionAffinity"),
+    ({"monitoring": {"auth": {"enabled": True}}}, "Set monitoring.auth.password or monitoring.auth.existingSecret"),
+    ({"monitoring": {"auth": {"password": "a"}}}, "monitoring.auth.password"),
+    ({"monitoring": {"auth": {"enabled": True, "password": "a\n"}}}, "monitoring.auth.password"),
+    ({"monitoring": {"auth": {"existingSecret": "own"}}}, "monitoring.auth.enabled"),
+    ({"monitoring": {"auth": {"enabled": True, "existingSecret": "shop-holdfast-http"}}}, "own Secret"),
 ])
 def test_a_bad_value_is_refused_by_name(values, named):
     done = helm("template", "shop", values=values)
@@ -179,9 +205,18 @@ def test_a_bad_value_is_refused_by_name(values, named):
     ({"auth": {"password": "another"}}, [False, False]),
     ({"proxy": {"config": "maxclients 100"}}, [False, True]),
     ({"image": {"tag": "next"}}, [True, True]),
+    ({"members": {"labels": {"a": "b"}}}, [True, False]),
+    ({"members": {"annotations": {"a": "b"}}}, [True, False]),
+    ({"node": {"resources": {"limits": {"memory": "2Gi"}}}}, [True, False]),
+    ({"replicateSettings": False}, [True, False]),
+    ({"monitoring": RECOMMENDED["monitoring"]}, [True, True]),
 ])
 def test_a_change_restarts_only_the_members_or_proxies_that_it_affects(change, restarted):
-    assert [old != new for old, new in zip(pod_templates(render({})), pod_templates(render(change)), strict=True)] == restarted
+    before, after = pod_templates(render({})), pod_templates(render(change))
+    assert [old != new for old, new in zip(before, after, strict=True)] == restarted
+    # The check for a member that is down knows from this checksum whether an upgrade restarts the others.
+    old, new = (pods[0]["metadata"]["annotations"].pop("holdfast/template-checksum") for pods in (before, after))
+    assert (old != new) == (before[0] != after[0])
 
 
 def test_applications_get_one_password_and_servers_both():
@@ -270,6 +305,82 @@ def test_each_service_for_clients_has_its_own_type() -> None:
     assert "type" not in objects["Service", "shop-holdfast-sentinels"]["spec"]
 
 
+@pytest.mark.parametrize("service, affinity", [
+    ({"type": "ClusterIP"}, "ClientIP"), ({"type": "NodePort"}, "ClientIP"), ({"type": "LoadBalancer"}, "None"),
+    ({"type": "LoadBalancer", "sessionAffinity": "ClientIP"}, "ClientIP"), ({"sessionAffinity": "None"}, "None"),
+])
+def test_a_load_balancer_has_affinity_only_on_request(service: dict, affinity: str) -> None:
+    objects = render({"service": service, "replicaReads": {"service": service}, "sites": {"name": "paris", "password": "a", "service": service}})
+    assert {objects["Service", f"shop-holdfast{suffix}"]["spec"]["sessionAffinity"] for suffix in ("", "-read", "-sites")} == {affinity}
+
+
+@pytest.mark.parametrize("name, port, ready, started", [
+    ("node", 9379, "/joinedz", "/startupz"), ("sentinel", 9369, "/joinedz", "/livez"), ("proxy", 9359, "/readyz", "/livez")])
+def test_probes_can_be_tuned_replaced_added_and_removed(name: str, port: int, ready: str, started: str) -> None:
+    def probes(**values: dict) -> dict:
+        return {key: value for key, value in containers_of(render({name: values}))[name].items() if key.endswith("Probe")}
+
+    readiness = {"httpGet": {"path": ready, "port": port}, "periodSeconds": 2, "timeoutSeconds": 2}
+    assert probes() == {"livenessProbe": {"httpGet": {"path": "/livez", "port": port}, "timeoutSeconds": 5}, "readinessProbe": readiness}
+    assert probes(livenessProbe={"enabled": False}, startupProbe={"enabled": False, "periodSeconds": 1}) == {"readinessProbe": readiness}
+    assert probes(livenessProbe={"tcpSocket": {"port": 1}}, readinessProbe={"enabled": True, "timeoutSeconds": 9},
+                  startupProbe={"failureThreshold": 7}) == {
+        "livenessProbe": {"tcpSocket": {"port": 1}, "timeoutSeconds": 5}, "readinessProbe": {**readiness, "timeoutSeconds": 9},
+        "startupProbe": {**readiness, "httpGet": {"path": started, "port": port}, "failureThreshold": 7}}
+
+
+def test_topology_spread_replaces_the_preferences_but_not_the_requirement() -> None:
+    racks = {"topologyKey": "rack", "maxSkew": 2, "whenUnsatisfiable": "DoNotSchedule"}
+    machines = {**racks, "topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": {"team": "a"}}}
+    spread = {"topologySpreadConstraints": [racks, machines]}
+    member, proxy = pod_templates(render({"members": {**spread, "requireSeparateMachines": True}, "proxy": spread}))
+    members, proxies = ({"labelSelector": {"matchLabels": pod["metadata"]["labels"]}} for pod in (member, proxy))
+    assert proxy["spec"]["topologySpreadConstraints"] == [racks | proxies, machines]
+    assert member["spec"]["topologySpreadConstraints"] == [machines | members | {"maxSkew": 1, "minDomains": 64}, racks | members]
+
+
+@pytest.mark.parametrize("name", ["node", "sentinel", "proxy", "backup"])
+def test_extra_variables_reach_only_their_container(name: str) -> None:
+    def containers(values: dict) -> dict[str, dict]:
+        objects = render({**BACKUP, name: {**BACKUP.get(name, {}), **values}})
+        return {**containers_of(objects), "backup": all_pods(objects)[2]["spec"]["containers"][0]}
+
+    variables = [{"name": "TZ", "value": "no"}, {"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}}]
+    sources, expected = [{"secretRef": {"name": "more"}}], containers({})
+    expected[name] |= {"env": expected[name].get("env", []) + variables, "envFrom": sources}
+    assert containers({"extraEnv": variables, "extraEnvFrom": sources}) == expected
+
+
+@pytest.mark.parametrize("metadata", [{}, {"annotations": {"snapshots": "daily"}, "labels": {"tier": "1"}}])
+def test_the_volumes_have_only_their_own_annotations_and_labels(metadata: dict) -> None:
+    (claim,) = render({"persistence": metadata})["StatefulSet", "shop-holdfast"]["spec"]["volumeClaimTemplates"]
+    assert claim["metadata"] == {"name": "data", **metadata}
+
+
+def test_the_defaults_keep_the_mode_the_redis_version_and_the_scrapes_of_an_existing_release() -> None:
+    """Argo CD cannot tell an upgrade from an installation, so these defaults can never change."""
+    objects = render({"monitoring": {"podMonitor": True}})
+    assert not re.search("strict.mode|redis.version|http.password|authorization", json.dumps(list(objects.values())), re.I)
+
+
+@pytest.mark.parametrize("values, replicates", [({}, True), ({"replicateSettings": False}, False)])
+def test_settings_are_replicated_without_a_line_that_an_older_node_would_refuse(values: dict, replicates: bool) -> None:
+    objects = render(values)
+    assert ({"name": "HOLDFAST_REPLICATE_SETTINGS", "value": "yes"} in containers_of(objects)["node"]["env"]) == replicates
+    assert "replicate-settings" not in objects["ConfigMap", "shop-holdfast"]["data"]["node.conf"]
+
+
+@pytest.mark.parametrize("auth, name, key", [({"password": "a"}, "shop-holdfast-http", "password"),
+                                             ({"existingSecret": "own", "existingSecretKey": "token"}, "own", "token")])
+def test_the_servers_and_the_pod_monitor_share_the_http_password(auth: dict, name: str, key: str) -> None:
+    objects = render({"monitoring": {"podMonitor": True, "auth": {"enabled": True, **auth}}})
+    volume = {"name": "http", "secret": {"secretName": name, "items": [{"key": key, "path": "password"}]}}
+    assert all(volume in pod["spec"]["volumes"] for pod in pod_templates(objects))
+    endpoints = objects["PodMonitor", "shop-holdfast"]["spec"]["podMetricsEndpoints"]
+    assert [each["authorization"] for each in endpoints] == [{"type": "Bearer", "credentials": {"name": name, "key": key}}] * 3
+    assert objects.get(("Secret", "shop-holdfast-http"), {}).get("data") == ({"password": "YQ=="} if "password" in auth else None)
+
+
 def test_extra_volumes_containers_and_objects() -> None:
     volume, mount, container = {"name": "more", "emptyDir": {}}, {"name": "more", "mountPath": "/more"}, {"name": "agent", "image": "agent"}
     extras, mounts = {"extraVolumes": [volume], "extraContainers": [container]}, {"extraVolumeMounts": [mount]}
@@ -293,8 +404,12 @@ def test_all_services_lead_to_a_single_pod() -> None:
 
 
 def test_values_that_an_older_release_does_not_have_may_be_missing() -> None:
-    newer = ("nameOverride", "commonLabels", "commonAnnotations", "service", "serviceAccount", "extraObjects", "backup", "sites")
-    assert render(dict.fromkeys(newer)) == render({})
+    newer = ("nameOverride", "commonLabels", "commonAnnotations", "service", "serviceAccount", "extraObjects", "backup", "sites",
+             "redisVersion", "replicateSettings")
+    container = dict.fromkeys(("extraEnv", "extraEnvFrom", "livenessProbe", "readinessProbe", "startupProbe"))
+    spread = {"topologySpreadConstraints": None}
+    assert render({**dict.fromkeys(newer), "node": container, "sentinel": container, "proxy": container | spread, "members": spread,
+                   "persistence": {"annotations": None, "labels": None}, "monitoring": {"auth": None}}) == render({})
 
 
 @pytest.mark.parametrize("size, warns", [("8Gi", True), ("0.1Ti", False)])

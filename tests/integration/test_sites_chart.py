@@ -44,6 +44,7 @@ def test_other_sites_reach_only_the_proxies() -> None:
     proxies = objects["Deployment", f"{NAME}-proxy"]["spec"]["selector"]
     (exposed,) = (each["spec"] for (kind, _), each in objects.items() if kind == "Service" and "type" in each["spec"])
     assert {"type": "LoadBalancer", "selector": proxies["matchLabels"], **values["sites"]["service"]}.items() <= exposed.items()
+    assert exposed["sessionAffinity"] == "None"
     added = objects["NetworkPolicy", f"{NAME}-sites"]["spec"]
     assert (added["podSelector"], added["ingress"]) == (proxies, [{"ports": [{"port": 6379}], "from": REMOTE}])
     assert objects["NetworkPolicy", NAME] == render({"networkPolicy": {"enabled": True}})["NetworkPolicy", NAME]

@@ -1,5 +1,6 @@
 """Runs the commands of docs/operating/kubernetes.md as typed, in one shell, with checks in between."""
 
+import json
 import pathlib
 import re
 from collections.abc import Callable
@@ -53,11 +54,11 @@ def add_pod(namespace, name, spec):
 
 def test_the_life_of_a_release(shell):
     backup, restore = commands("Back up and restore")
-    grow, shrink = commands("Scale")
+    grow, (shrink,) = re.search(r"To grow, run `(.*?)`", (ROOT / PAGE).read_text())[1], commands("Scale")
     add_password, remove_password = commands("Rotate the password")
     replicas = "cli info replication | grep -c state=online"
     shell(
-        *commands("Install"), *commands("Connect"), "first=$password",
+        *commands("Install"), *commands("Connect"), "first=$password", expect("cli config get strict-mode | tail -n 1", "yes"),
         *commands("Upgrade"), expect("cli config get maxmemory-policy | tail -n 1", "volatile-lru"),
         grow, expect(replicas, 4),
         shrink, "kubectl wait --for=delete pod/shop-holdfast-{3,4} --timeout=90s", expect(replicas, 2),
@@ -86,7 +87,7 @@ def test_restoring_a_scheduled_backup(shell: Callable[..., None], namespace: Nam
     schedule, fetch = commands("Schedule backups")
     values = "tls.existingSecret=tls,tls.authClients=true,tls.announceHostnames=true" if tls else "auth.secondPassword=second"
     shell(
-        install_with(f"auth.password=first,strictMode=true,{values}"), "password=first", *(commands("TLS") if tls else []),
+        install_with(f"auth.password=first,{values}"), "password=first", *(commands("TLS") if tls else []),
         eventually("cli set greeting hello"), schedule,
         "kubectl create job now --from=cronjob/shop-holdfast-backup", "kubectl wait --for=condition=Complete job/now --timeout=120s",
         fetch, "cli set greeting changed", commands("Back up and restore")[1], expect("cli get greeting", "hello"),
@@ -100,12 +101,36 @@ def test_enlarging_the_volumes(shell: Callable[..., None], namespace: Namespace)
     pods = "kubectl get pods -o 'jsonpath={.items[*].metadata.uid}'"
     shell(
         install_with(f"global.storageClass={namespace.name},persistence.size=8192Mi"), *commands("Connect"), f"pods=$({pods})",
-        "upgrade", "[[ $(upgrade --set persistence.size=16Gi 2>&1) = *cascade=orphan* ]]",
+        "upgrade", *(f"[[ $(upgrade --set persistence.{value} 2>&1) = *cascade=orphan* ]]" for value in ("size=16Gi", "annotations.a=b")),
         *commands("Enlarge the volumes"),
+        "kubectl delete statefulset shop-holdfast --cascade=orphan", "upgrade --set persistence.annotations.a=b,persistence.labels.c=d", "upgrade",
         expect("kubectl get statefulset,pvc -o 'jsonpath={..requests.storage}'", "16Gi 16Gi 16Gi 16Gi"),
         expect(pods, "$pods"), expect("cli get greeting", "hello"),
         "kubectl delete statefulset shop-holdfast --cascade=orphan", *commands("Roll back"),
         expect("kubectl get statefulset,pvc -o 'jsonpath={..requests.storage}'", "8Gi 16Gi 16Gi 16Gi"), expect(pods, "$pods"),
+    )
+
+
+def test_repairing_a_member(shell: Callable[..., None]) -> None:
+    """An init container keeps a member down until the node's memory limit is raised. It stands in for a node that runs out of memory."""
+    gate = {"name": "gate", "image": yaml.safe_load(example("yaml"))["initContainers"][0]["image"], "securityContext": RESTRICTED,
+            "command": ["sh", "-c", "test ! -e /data/large || test $LIMIT -gt 1073741824"],
+            "volumeMounts": [{"name": "data", "mountPath": "/data"}],
+            "env": [{"name": "LIMIT", "valueFrom": {"resourceFieldRef": {"containerName": "node", "resource": "limits.memory"}}}]}
+    (repair,) = commands("Repair a member")
+    *first, resume = repair.splitlines()
+    others = "kubectl get pods shop-holdfast-{1,2} -o 'jsonpath={.items[*].metadata.uid}'"
+    ready = "[[ $(kubectl get statefulset shop-holdfast -o 'jsonpath={.status.readyReplicas}') = 2 ]]"
+    limits = "kubectl get pods shop-holdfast-{0,1,2} -o 'jsonpath={.items[*].spec.containers[0].resources.limits.memory}'"
+    shell(
+        install_with(f"auth.password=first --set-json 'members.extraInitContainers={json.dumps([gate])}'"), "password=first",
+        eventually("cli set greeting hello"), f"others=$({others})",
+        "kubectl exec shop-holdfast-0 -- sh -c ': >/data/large'", "kubectl delete pod shop-holdfast-0", eventually(ready),
+        "[[ $(upgrade --set node.resources.limits.memory=2Gi 2>&1) = *'while shop-holdfast-0 is not ready'* ]]",
+        "helm upgrade shop deploy/helm --reuse-values --set auth.secondPassword=second",  # This restarts no member.
+        *first, expect(others, "$others"), expect(limits, "2Gi 1Gi 1Gi"),
+        resume, "kubectl rollout status statefulset shop-holdfast --timeout=180s", expect(limits, "2Gi 2Gi 2Gi"),
+        expect("cli get greeting", "hello"),
     )
 
 

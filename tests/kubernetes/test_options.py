@@ -125,15 +125,32 @@ def test_an_upgrade_that_would_split_the_group_is_refused(namespace):
     release.apply(groupName=release.group)
 
 
+def test_an_upgrade_replaces_a_last_member_that_cannot_start(namespace: Namespace) -> None:
+    """Kubernetes begins with that member, so the upgrade stops no working one while it is down."""
+    release = Release(namespace, {})
+    release.apply()
+    release.wait_whole()
+    release.apply(node={"extraEnv": [{"name": "HOLDFAST_MAXMEMORY", "value": "typo"}]})
+    poll(release.restarts, 90, "the last member fails", 0.2)
+    release.apply(node={"extraEnv": []})
+    release.wait_rolled_out(150)
+    release.wait_whole()
+
+
 def test_the_cluster_accepts_the_optional_objects(namespace):
+    tuned = {"startupProbe": {"enabled": True}, "livenessProbe": {"periodSeconds": 30}, "extraEnv": [{"name": "TZ", "value": "UTC"}]}
+    spread = {"topologySpreadConstraints": [{"topologyKey": "rack", "maxSkew": 1, "whenUnsatisfiable": "ScheduleAnyway"}]}
     release = Release(namespace, {"networkPolicy": {"enabled": True, "monitoring": [{"namespaceSelector": {}}]},
                                   "monitoring": {"dashboard": True}, "service": {"type": "NodePort"}, "serviceAccount": {"create": True},
-                                  "commonLabels": {"team": "a"}})
+                                  "commonLabels": {"team": "a"}, "node": tuned, "sentinel": tuned, "proxy": tuned | spread, "members": spread})
     release.apply()
     assert api(f"{namespace.path}/services/holdfast")["spec"]["ports"][0]["nodePort"]
     poll(lambda: [pod["spec"]["serviceAccountName"] for pod in namespace.pods.values()] == ["holdfast"] * 5, 60, "all pods are admitted")
     assert len(api(f"/apis/networking.k8s.io/v1/namespaces/{namespace.name}/networkpolicies/holdfast")["spec"]["ingress"]) == 2
     assert "holdfast.json" in api(f"{namespace.path}/configmaps/holdfast-dashboard")["data"]
+    release.wait_whole()
+    release.apply(service={"type": "LoadBalancer"})
+    assert api(f"{namespace.path}/services/holdfast")["spec"]["sessionAffinity"] == "None"
 
 
 def test_members_that_require_separate_machines_do_not_share_one(namespace):

@@ -13,7 +13,8 @@ containers:
   - name: backup
     command: {{- toYaml (last .) | nindent 6 }}
     workingDir: /backups
-    {{- include "holdfast.container" (list $ $.Values.backup 0) | nindent 4 }}
+    {{- include "holdfast.env" (list $ "backup" "") | indent 4 }}
+    {{- include "holdfast.container" (list $ $.Values.backup false) | nindent 4 }}
       - {name: backups, mountPath: /backups}
 volumes:
   {{- include "holdfast.volumes" $ | nindent 2 }}

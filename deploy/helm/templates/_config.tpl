@@ -35,8 +35,13 @@ masterauth-file /etc/holdfast/auth/passwords
 {{ include "holdfast.network.conf" (list . 6379 9379) }}
 {{ include "holdfast.member.conf" . }}
 appendonly yes
+appendfsync everysec
+aof-timestamp-enabled yes
 io-threads auto
 repl-diskless-sync-delay 0
+{{- with .Values.redisVersion }}
+redis-version {{ . }}
+{{- end }}
 {{- if .Values.strictMode }}
 strict-mode yes
 {{- else }}

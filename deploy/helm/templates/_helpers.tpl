@@ -28,6 +28,28 @@
 {{- if (.Values.sites).name }}{{ .Values.sites.existingSecret | default (printf "%s-sites" (include "holdfast.name" .)) }}{{ end -}}
 {{- end }}
 
+{{/* The name and key of the Secret with the HTTP password. Empty without that password. */}}
+{{- define "holdfast.httpSecret" -}}
+{{- $auth := .Values.monitoring.auth | default dict -}}
+{{- if $auth.enabled -}}
+name: {{ $auth.existingSecret | default (printf "%s-http" (include "holdfast.name" .)) | quote }}
+key: {{ and $auth.existingSecret $auth.existingSecretKey | default "password" | quote }}
+{{- end }}
+{{- end }}
+
+{{/*
+A password that is given, installed or generated, in this order. Takes the root context, the name of the chart's Secret, the
+values that may have the password, and their name.
+*/}}
+{{- define "holdfast.password" -}}
+{{- $ := first . -}}
+{{- $known := (index . 2).password | default (lookup "v1" "Secret" $.Release.Namespace (index . 1) | dig "data" "password" "" | b64dec) -}}
+{{- if not (or $known (include "holdfast.seesCluster" $)) -}}
+{{- fail (printf "Without access to the cluster, as in `helm template` and Argo CD, each rendering would generate another password and lock out running applications. Set %s.password or %s.existingSecret. If the release exists, copy its password there, and do not name the chart's own Secret, which would be deleted. For a preview, use --dry-run=server." (last .) (last .)) -}}
+{{- end -}}
+{{- $known | default (randAlphaNum 32) -}}
+{{- end }}
+
 {{/* The labels of all pods. They contain no version, so that a new chart alone restarts nothing. */}}
 {{- define "holdfast.selector" -}}
 app.kubernetes.io/name: holdfast
@@ -64,17 +86,17 @@ app.kubernetes.io/component: proxy
 {{- mulf (regexFind "^[0-9.]+" .) (get $units (regexFind "[A-Za-z]*$" .)) | int64 -}}
 {{- end }}
 
-{{/* The spec of the installed StatefulSet's volumes, if there is one. */}}
+{{/* The installed StatefulSet's template for volumes, if there is one. */}}
 {{- define "holdfast.installedClaim" -}}
 {{- range lookup "apps/v1" "StatefulSet" .Release.Namespace (include "holdfast.name" .) | dig "spec" "volumeClaimTemplates" list }}
-{{- toYaml .spec }}
+{{- toYaml . }}
 {{- end }}
 {{- end }}
 
 {{/* Kubernetes refuses to change the class, so global.storageClass applies only to a new StatefulSet. */}}
 {{- define "holdfast.storageClass" -}}
 {{- $inherited := (include "holdfast.global" . | fromYaml).storageClass -}}
-{{- with include "holdfast.installedClaim" . }}{{ $inherited = (fromYaml .).storageClassName }}{{ end -}}
+{{- with include "holdfast.installedClaim" . }}{{ $inherited = (fromYaml .).spec.storageClassName }}{{ end -}}
 {{- .Values.persistence.storageClass | default $inherited | default "" -}}
 {{- end }}
 
@@ -119,8 +141,9 @@ spec:
   {{ $key }}: {{ toJson . }}
   {{- end }}
   {{- end }}
-  # Only the proxy that carried a request which caused a failover can reject its retries.
-  sessionAffinity: ClientIP
+  {{- /* Only the proxy that carried a request which caused a failover can reject its retries. But the load balancers of AWS
+  and OCI refuse a Service with affinity. */}}
+  sessionAffinity: {{ $values.sessionAffinity | default (ternary "None" "ClientIP" (eq ($values.type | default "") "LoadBalancer")) }}
   selector: {{- include (ternary "holdfast.member.selector" "holdfast.proxy.selector" $single) $ | nindent 4 }}
   ports:
     - name: tcp-redis

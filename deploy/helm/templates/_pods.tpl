@@ -34,24 +34,66 @@ imagePullSecrets:
 {{/* Takes the pods' values and their selector. */}}
 {{- define "holdfast.spread" -}}
 {{- $values := first . -}}
-{{- $selector := last . -}}
+{{- $selector := dict "labelSelector" (dict "matchLabels" (fromYaml (last .))) -}}
+{{- $machines := dict "topologyKey" "kubernetes.io/hostname" "maxSkew" 1 "whenUnsatisfiable" "ScheduleAnyway" -}}
+{{- $zones := merge (dict "topologyKey" "topology.kubernetes.io/zone") $machines -}}
+{{- $constraints := $values.topologySpreadConstraints | default (list $machines $zones) -}}
+{{- if $values.requireSeparateMachines -}}
+{{- /* With fewer machines than minDomains, each takes at most maxSkew pods. */ -}}
+{{- $required := list (merge (dict "whenUnsatisfiable" "DoNotSchedule" "minDomains" 64) $machines) -}}
+{{- /* That is stricter than any other constraint on machines, and Kubernetes refuses duplicates. */ -}}
+{{- range $constraints }}{{ if ne .topologyKey $machines.topologyKey }}{{ $required = append $required . }}{{ end }}{{ end -}}
+{{- $constraints = $required -}}
+{{- end -}}
 topologySpreadConstraints:
-  {{- range $key := list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
-  - topologyKey: {{ $key }}
-    maxSkew: 1
-    {{- if and $values.requireSeparateMachines (eq $key "kubernetes.io/hostname") }}
-    whenUnsatisfiable: DoNotSchedule
-    {{- /* With fewer machines than minDomains, each takes at most maxSkew pods. */}}
-    minDomains: 64
-    {{- else }}
-    whenUnsatisfiable: ScheduleAnyway
-    {{- end }}
-    labelSelector:
-      matchLabels: {{- $selector | nindent 8 }}
+  {{- range $constraints }}
+  - {{- include "holdfast.merged" (list . $selector) | nindent 4 }}
   {{- end }}
 {{- end }}
 
-{{/* What all containers share. Takes the root context, the container's values and its HTTP port, or 0. */}}
+{{/* Takes the container's values, its HTTP port, and the paths of its readiness and startup probes. */}}
+{{- define "holdfast.probes" -}}
+{{- $values := first . -}}
+{{- $port := index . 1 -}}
+{{- $defaults := dict
+  "livenessProbe" (dict "httpGet" (dict "path" "/livez" "port" $port) "timeoutSeconds" 5)
+  "readinessProbe" (dict "httpGet" (dict "path" (index . 2) "port" $port) "periodSeconds" 2 "timeoutSeconds" 2)
+  "startupProbe" (dict "httpGet" (dict "path" (last .) "port" $port) "periodSeconds" 2 "timeoutSeconds" 2 "failureThreshold" 300) -}}
+{{- $probes := dict -}}
+{{- range $kind, $probe := $defaults }}
+{{- $own := get $values $kind | default dict }}
+{{- if dig "enabled" (or (ne $kind "startupProbe") $own) $own }}
+{{- if or $own.exec $own.tcpSocket }}{{ $probe = omit $probe "httpGet" }}{{ end }}
+{{- $_ := set $probes $kind (mergeOverwrite $probe (omit $own "enabled")) }}
+{{- end }}
+{{- end }}
+{{- toYaml $probes }}
+{{- end }}
+
+{{/*
+Takes the root context, the name of the container's values, and the chart's variables for it.
+The chart passes newer options as variables. A line in a config file would also reach the old pods of a rollout, and any image
+that is held at an older version. Those could not start if they did not know the option, or did not have its file.
+*/}}
+{{- define "holdfast.env" -}}
+{{- $key := index . 1 -}}
+{{- $values := get (first .).Values $key -}}
+{{- $variables := last . | fromYamlArray -}}
+{{- range $extra := $values.extraEnv }}
+{{- range $variables }}
+{{- if eq .name $extra.name }}{{ fail (printf "%s.extraEnv sets %s, which the container already has. Remove that entry." $key .name) }}{{ end }}
+{{- end }}
+{{- $variables = append $variables $extra }}
+{{- end }}
+{{- with $variables }}
+env: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with $values.extraEnvFrom }}
+envFrom: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{/* What all containers share. Takes the root context, the container's values, and whether it serves HTTP. */}}
 {{- define "holdfast.container" -}}
 {{- $ := first . -}}
 {{- $values := index . 1 -}}
@@ -67,11 +109,6 @@ securityContext:
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
 terminationMessagePolicy: FallbackToLogsOnError
-{{- with last . }}
-livenessProbe:
-  httpGet: {path: /livez, port: {{ . }}}
-  timeoutSeconds: 5
-{{- end }}
 volumeMounts:
   - {name: config, mountPath: /etc/holdfast/config, readOnly: true}
   {{- if $.Values.auth.enabled }}
@@ -79,6 +116,9 @@ volumeMounts:
   {{- end }}
   {{- if $.Values.tls.existingSecret }}
   - {name: tls, mountPath: /etc/holdfast/tls, readOnly: true}
+  {{- end }}
+  {{- if and (last .) (include "holdfast.httpSecret" $) }}
+  - {name: http, mountPath: /etc/holdfast/http, readOnly: true}
   {{- end }}
   {{- with $values.extraVolumeMounts }}{{ toYaml . | nindent 2 }}{{ end }}
 {{- end }}
@@ -118,5 +158,21 @@ even while DNS is down or stale. The final dot saves the lookups in the pod's se
 {{- if ((first .).Values.replicaReads).preferSameZone -}}
 - name: {{ last . }}
   valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+{{- end }}
+{{- end }}
+
+{{/* Takes the root context and the variable for http-password-file. */}}
+{{- define "holdfast.http.env" -}}
+{{- if include "holdfast.httpSecret" (first .) -}}
+- {name: {{ last . }}, value: /etc/holdfast/http/password}
+{{- end }}
+{{- end }}
+
+{{- define "holdfast.http.volume" -}}
+{{- with include "holdfast.httpSecret" . | fromYaml -}}
+- name: http
+  secret:
+    secretName: {{ quote .name }}
+    items: [{key: {{ quote .key }}, path: password}]
 {{- end }}
 {{- end }}

@@ -41,9 +41,15 @@
 
 {{- /* Kubernetes would refuse the StatefulSet only after Helm has changed the other objects. */}}
 {{- with include "holdfast.installedClaim" . }}
-{{- $installed := (fromYaml .).resources.requests.storage }}
+{{- $claim := fromYaml . }}
+{{- $installed := $claim.spec.resources.requests.storage }}
 {{- if ne (include "holdfast.bytes" $installed) (include "holdfast.bytes" $.Values.persistence.size) }}
 {{- fail (printf "Kubernetes cannot change persistence.size from %s in place. Enlarge each PersistentVolumeClaim, run `kubectl delete statefulset %s --cascade=orphan`, and upgrade again." $installed $name) }}
+{{- end }}
+{{- range $key, $command := dict "annotations" "annotate" "labels" "label" }}
+{{- if ne (get $claim.metadata $key | default dict | toJson) (get $.Values.persistence $key | default dict | toJson) }}
+{{- fail (printf "Kubernetes cannot change persistence.%s in place. Change each PersistentVolumeClaim with `kubectl %s`, run `kubectl delete statefulset %s --cascade=orphan`, and upgrade again." $key $command $name) }}
+{{- end }}
 {{- end }}
 {{- end }}
 
@@ -57,14 +63,23 @@
 {{- end }}
 {{- end }}
 
+{{- $http := .Values.monitoring.auth | default dict }}
+{{- range $section, $auth := dict "auth" .Values.auth "monitoring.auth" $http }}
 {{- range $key := list "password" "secondPassword" }}
-{{- with get $.Values.auth $key }}
-{{- if or $.Values.auth.existingSecret (not $.Values.auth.enabled) }}
-{{- fail (printf "auth.%s has no effect with auth.existingSecret or without auth.enabled. Remove one of them." $key) }}
+{{- with get $auth $key }}
+{{- if or $auth.existingSecret (not $auth.enabled) }}
+{{- fail (printf "%s.%s has no effect with %s.existingSecret or without %s.enabled. Remove one of them." $section $key $section $section) }}
 {{- else if regexMatch "^\\s|\\s$|[\\r\\n]" . }}
-{{- fail (printf "auth.%s contains a line break, or starts or ends with a space. Remove that character." $key) }}
+{{- fail (printf "%s.%s contains a line break, or starts or ends with a space. Remove that character." $section $key) }}
 {{- end }}
 {{- end }}
+{{- end }}
+{{- end }}
+
+{{- if and $http.existingSecret (not $http.enabled) }}
+{{- fail "monitoring.auth.existingSecret protects nothing without monitoring.auth.enabled. Set both or neither." }}
+{{- else if eq ($http.existingSecret | default "") (printf "%s-http" $name) }}
+{{- fail "monitoring.auth.existingSecret has the name of the chart's own Secret, which an upgrade could delete. Choose another name." }}
 {{- end }}
 
 {{- if eq (.Values.auth.existingSecret | default "") $name }}
@@ -121,9 +136,34 @@
 {{- fail "The network policy would keep the other sites out. List their addresses in networkPolicy.sites." }}
 {{- end }}
 
-{{- $owned := "replicaof|slaveof|sentinel[ \\t]+monitor|cluster-enabled|group-(name|members|size)|dir|state-dir|daemonize|port|tls-port|proxy-read-(tls-)?port|http-port|http-tls|requirepass|masterauth|strict-mode|site-(name|peer|user|password|password-file)" }}
+{{- $owned := "replicaof|slaveof|sentinel[ \\t]+monitor|cluster-enabled|group-(name|members|size)|dir|state-dir|daemonize|port|tls-port|proxy-read-(tls-)?port|http-port|http-tls|requirepass|masterauth|strict-mode|replicate-settings|http-password-file|site-(name|peer|user|password|password-file)" }}
 {{- range $key := list "node" "sentinel" "proxy" }}
 {{- with regexFind (printf "(?im)^[ \\t]*(%s)[ \\t]" $owned) ((get $.Values $key).config | default "") }}
 {{- fail (printf "%s.config must not set %s, because the chart manages that. Remove the line, and see values.yaml for the chart's own values." $key (trim .)) }}
+{{- end }}
+{{- range (get $.Values $key).extraEnv }}
+{{- $option := trimPrefix "HOLDFAST_" .name | lower | replace "_" "-" }}
+{{- if and (hasPrefix "HOLDFAST_" .name) (regexMatch (printf "^(%s-)?(%s)$" $key $owned) $option) }}
+{{- fail (printf "%s.extraEnv must not set %s, because the chart manages that option. Remove the entry, and see values.yaml for the chart's own values." $key .name) }}
+{{- end }}
+{{- end }}
+{{- if not (dig "enabled" true ((get $.Values $key).readinessProbe | default dict)) }}
+{{- fail (printf "%s.readinessProbe cannot be disabled, because an update would then replace all pods without waiting for them. Change its timing instead." $key) }}
+{{- end }}
+{{- end }}
+
+{{- /* This comes last, so that nobody starts a repair with values that would be refused anyway. */}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $restarts := ne (dig "spec" "template" "metadata" "annotations" "holdfast/template-checksum" "" .) (include "holdfast.member.checksum" $) }}
+{{- with and $restarts (include "holdfast.member.endangering" .) }}
+{{- $kubectl := printf "kubectl -n %s" $.Release.Namespace }}
+{{- $patch := printf "%s patch statefulset %s -p" $kubectl $name }}
+{{- fail (join "\n" (list
+  (printf "This upgrade would stop a working member while %s is not ready, which leaves no majority and stops writes." (replace " " " or " .))
+  "Wait until all members are ready. If this upgrade is what repairs them, replace those pods first:"
+  (printf `  1. %s '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}'` $patch)
+  "  2. Repeat this upgrade, without --wait. It now restarts no member."
+  (printf "  3. %s delete pod %s" $kubectl .)
+  (printf `  4. When all members are ready: %s '{"spec":{"updateStrategy":null}}'` $patch))) }}
 {{- end }}
 {{- end }}

@@ -11,7 +11,13 @@ spec:
   jobLabel: app.kubernetes.io/name
   podMetricsEndpoints:
     {{- range list "node-http" "sentinel-http" "proxy-http" }}
-    - {port: {{ . }}, interval: 15s}
+    - port: {{ . }}
+      interval: 15s
+      {{- with include "holdfast.httpSecret" $ }}
+      authorization:
+        type: Bearer
+        credentials: {{- nindent 10 . }}
+      {{- end }}
     {{- end }}
 {{- end }}
 {{- if .Values.monitoring.alerts }}

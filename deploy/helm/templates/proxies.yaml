@@ -1,3 +1,11 @@
+{{- define "holdfast.proxy.env" -}}
+{{- if (.Values.replicaReads).enabled }}
+- {name: HOLDFAST_PROXY_READ_{{ if .Values.tls.existingSecret }}TLS_{{ end }}PORT, value: "6380"}
+{{- end }}
+{{ include "holdfast.zone.env" (list . "HOLDFAST_PROXY_AVAILABILITY_ZONE") }}
+{{ include "holdfast.http.env" (list . "HOLDFAST_PROXY_HTTP_PASSWORD_FILE") }}
+{{- end }}
+
 {{- if not (include "holdfast.single" .) }}
 apiVersion: apps/v1
 kind: Deployment
@@ -23,30 +31,23 @@ spec:
       containers:
         - name: proxy
           command: [holdfast-sentinel, /etc/holdfast/config/proxy.conf, --proxy]
-          {{- if (.Values.replicaReads).enabled }}
-          # A proxy that imageTag holds at 0.4.0 ignores these variables, but would refuse such lines in its config file.
-          env:
-            - {name: HOLDFAST_PROXY_READ_{{ if .Values.tls.existingSecret }}TLS_{{ end }}PORT, value: "6380"}
-            {{- include "holdfast.zone.env" (list . "HOLDFAST_PROXY_AVAILABILITY_ZONE") | nindent 12 }}
-          {{- end }}
+          {{- include "holdfast.env" (list . "proxy" (include "holdfast.proxy.env" .)) | indent 10 }}
           ports:
             - {name: proxy, containerPort: 6379}
             {{- if (.Values.replicaReads).enabled }}
             - {name: proxy-read, containerPort: 6380}
             {{- end }}
             - {name: proxy-http, containerPort: 9359}
-          readinessProbe:
-            httpGet: {path: /readyz, port: 9359}
-            periodSeconds: 2
-            timeoutSeconds: 2
+          {{- include "holdfast.probes" (list .Values.proxy 9359 "/readyz" "/livez") | nindent 10 }}
           # New connections keep arriving until every machine has removed the pod from the Service.
           lifecycle:
             preStop:
               sleep: {seconds: 5}
-          {{- include "holdfast.container" (list . .Values.proxy 9359) | nindent 10 }}
+          {{- include "holdfast.container" (list . .Values.proxy true) | nindent 10 }}
         {{- with .Values.proxy.extraContainers }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
         {{- include "holdfast.volumes" . | nindent 8 }}
+        {{- include "holdfast.http.volume" . | nindent 8 }}
         {{- with .Values.proxy.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
 ---
 apiVersion: policy/v1
