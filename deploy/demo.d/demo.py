@@ -1,4 +1,4 @@
-"""Shows a failover of Holdfast beside one of Redis or Valkey. deploy/demo and the tarball's holdfast-demo run it.
+"""Shows failovers of Holdfast beside those of Redis or Valkey. deploy/demo and the tarball's holdfast-demo run it.
 
 The files in this directory must work with Python 3.9, which RHEL 9 has.
 """
@@ -15,73 +15,71 @@ import tempfile
 
 import redis
 
-from group import DOWN_AFTER_MS, PHASES, Group, Outcome
+import recommended_files
+from group import PHASES, Fault, Group, Outcome
 from products import holdfast_in, installed_peer
 from servers import DemoError
 from two_sites import TwoSites
 
 
-def table(outcomes: dict[str, Outcome]) -> str:
-    """What happened, a column for each product."""
-    wait = DOWN_AFTER_MS / 1000
-    rows = {
-        "": list(outcomes),
-        "writes unavailable for": [f"{o.standstill:.2f} s" for o in outcomes.values()],
-        "  the configured wait (down-after)": [f"{wait:.2f} s" for _ in outcomes],
-        "  the failover itself": [f"{max(o.standstill - wait, 0):.2f} s" for o in outcomes.values()],
-        "errors seen by clients": [str(o.errors) for o in outcomes.values()],
-        "writes applied twice": [str(o.duplicated) for o in outcomes.values()],
-        "acknowledged writes lost": [f"{o.lost} of {o.acknowledged}" for o in outcomes.values()],
+def print_table(title: str, columns: dict[str, dict[str, str]]) -> None:
+    """Prints a column for each product."""
+    print(f"\n{title:52s}" + "".join(f"{product:>14s}" for product in columns))
+    for row in next(iter(columns.values())):
+        print(f"  {row:50s}" + "".join(f"{cells[row]:>14s}" for cells in columns.values()), flush=True)
+
+
+def cells_of(outcome: Outcome) -> dict[str, str]:
+    phases = outcome.phases
+    return {
+        "writes unavailable for": f"{outcome.standstill:.2f} s",
+        **{f"  {meaning} after": f"{phases[event]:.2f} s" if event in phases else "-" for event, meaning in PHASES.items()},
+        "errors seen by clients": str(outcome.errors),
+        "writes applied twice": str(outcome.duplicated),
+        "acknowledged writes lost": f"{outcome.lost} of {outcome.acknowledged}",
     }
-    lines = [f"  {name:36s}" + "".join(f"{cell:>16s}" for cell in cells) for name, cells in rows.items()]
-    lines += ["", "  time since the primary was killed"]
-    for event, meaning in PHASES.items():
-        times = [o.phases.get(event) for o in outcomes.values()]
-        cells = "".join(f"{'-' if at is None else f'{at:.2f} s':>16s}" for at in times)
-        lines.append(f"  {meaning:36s}{cells}")
-    return "\n".join(lines)
+
+
+def compare(fault: Fault, holdfast: Group, other: Group | None) -> None:
+    """Applies the fault to both groups. Afterwards, Holdfast's group is complete again, and the other one has stopped."""
+    holdfast.wait_settled()
+    outcome, old = holdfast.fail_over(fault)
+    columns = {holdfast.product.name: cells_of(outcome)}
+    if other:
+        other.wait_settled()
+        columns[other.product.name] = cells_of(other.fail_over(fault)[0])
+        other.stop()
+    print_table(fault.value, columns)
+    took, keys = holdfast.bring_back(old)
+    print(f"  Holdfast's old primary is back: a replica after {took:.1f} s, with the same {keys} keys as the new primary.", flush=True)
 
 
 def show(folder: pathlib.Path, binaries: pathlib.Path, groups: list[Group | TwoSites], interactive: bool) -> None:
     """Starts the groups, which the caller stops."""
-    holdfast = Group(folder, holdfast_in(binaries))
-    peer = installed_peer()
-    others = [Group(folder, peer)] if peer else []
-    compared = [holdfast, *others]
-    groups += compared
-    for group in compared:
+    holdfast, peer = Group(folder / "holdfast", holdfast_in(binaries)), installed_peer()
+    # A new group for each fault is quicker than waiting for Redis's sentinels to take an old primary back.
+    others = {fault: Group(folder / f"{peer.name}-{fault.name}".lower(), peer) for fault in Fault} if peer else {}
+    for group in (holdfast, *others.values()):
+        groups.append(group)
         group.start()
-    primaries = " and ".join(f"a {group.product.name} primary" for group in compared)
-    print(f"Killing {primaries} while clients write. This takes about 20 s.")
-    print("Holdfast's members are joined by name and run in strict mode. Its clients use the proxy and never retry.")
-    if peer:
-        print(f"The clients of {peer.name} ask the sentinels, and retry after an error.")
-    else:
+    print("A primary crashes while clients write, and then a primary's host falls silent. This takes about 25 s.")
+    print(f"Holdfast runs the files in {recommended_files.DIRECTORY}, on loopback and without passwords.")
+    if not peer:
         print("Neither Redis nor Valkey is installed, so Holdfast runs alone. Install one of them to see a comparison.")
     print(f"Live: http://127.0.0.1:{holdfast.page_port}/", flush=True)
-    for group in compared:
-        group.wait_settled()
-    outcome, old = holdfast.fail_over()
-    outcomes = {"Holdfast": outcome}
-    for other in others:
-        outcomes[other.product.name], _ = other.fail_over()
-        other.stop()
-    print("\n" + table(outcomes))
-    while True:
-        took, keys = holdfast.bring_back(old)
-        print(f"\n  The old primary is back: a replica after {took:.1f} s, with the same {keys} keys as the new primary.", flush=True)
-        if not interactive:
-            return
-        print(f"  Config files and logs, until the demo ends: {holdfast.folder}")
-        input("\n  Press Enter to kill the primary again and watch the live page, or Ctrl-C to stop.\n")
-        holdfast.wait_settled()
-        outcome, old = holdfast.fail_over()
-        print(table({"Holdfast": outcome}))
+    holdfast.wait_settled()
+    print_table("Settings", {group.product.name: group.settings() for group in (holdfast, *others.values())})
+    for fault in Fault:
+        compare(fault, holdfast, others.get(fault))
+    while interactive:
+        print(f"\nConfig files and logs, until the demo ends: {holdfast.folder}")
+        input("Press Enter to kill the primary again and watch the live page, or Ctrl-C to stop.\n")
+        compare(Fault.CRASH, holdfast, None)
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="holdfast-demo", description="Kills a primary under load, and reports what its clients saw.")
-    parser.add_argument("--script", action="store_true", help="exit after the first failover or partition")
+    parser = argparse.ArgumentParser(prog="holdfast-demo", description="Makes primaries fail under load, and reports what clients saw.")
+    parser.add_argument("--script", action="store_true", help="exit after the results, instead of offering to repeat")
     parser.add_argument("--sites", action="store_true", help="partition two active-active sites instead, and show them converge")
     arguments = parser.parse_args()
     interactive = not arguments.script and sys.stdin.isatty()

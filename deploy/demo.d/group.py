@@ -1,19 +1,23 @@
-"""A primary, two replicas, three sentinels and writers: starts them, kills the primary, and says what that cost."""
+"""A primary, two replicas, three sentinels and writers: starts them, makes the primary fail, and measures what that costs."""
 
 from __future__ import annotations
 
 import dataclasses
+import enum
 import pathlib
 import time
 
+import recommended_files
 from observers import EventListener
 from products import HOLDFAST, Product
 from servers import DemoError, Server, free_ports, uninterrupted, wait
 from writer import PlainWriter, SentinelWriter, Writer
 
 NAME = "demo"
-DOWN_AFTER_MS = 1000
 WRITERS = 3
+# The members share one machine, and listen only on loopback. Without passwords, you can open the live page and use redis-cli directly.
+ON_ONE_MACHINE: dict[str, object] = {**recommended_files.NO_PASSWORDS, **recommended_files.NO_HTTP, "bind": None, "port": None}
+MEMORY_SHARE = "25%"  # The three nodes share what the sample gives to one.
 
 # What the sentinels tell, in its order.
 PHASES = {
@@ -25,9 +29,14 @@ PHASES = {
 }
 
 
+class Fault(enum.Enum):
+    CRASH = "A crash: the primary is killed."
+    SILENCE = "A silent host: the primary and its sentinel freeze."
+
+
 @dataclasses.dataclass
 class Outcome:
-    """What the death of a primary meant. Times in seconds; those of phases since the death."""
+    """What a fault cost. Times are in seconds, and those of the phases count from the fault."""
 
     standstill: float
     phases: dict[str, float]
@@ -38,12 +47,11 @@ class Outcome:
 
 
 class Group:
-    """Holdfast runs as recommended: joined by name, in strict mode and behind a proxy. Its first sentinel serves a live page at
-    `page_port`. The clients of a group of Redis ask the sentinels."""
+    """Holdfast runs configs/recommended, and its first sentinel serves a live page at `page_port`. Redis gets the same timeout and
+    persistence, and its clients ask the sentinels. Each node shares an imagined host with the sentinel that has its number."""
 
     def __init__(self, folder: pathlib.Path, product: Product) -> None:
-        self.product = product
-        self.folder = folder / product.name.lower()
+        self.product, self.folder = product, folder
         self.nodes: list[Server] = []
         self.sentinels: list[Server] = []
         self.proxy: Server | None = None
@@ -58,7 +66,8 @@ class Group:
         if self._is_holdfast:
             self.page_port = ports[6]
             self._start_joined(ports[:3], ports[3:6])
-            conf = f"proxy-group {NAME}\n" + "".join(f"proxy-sentinel 127.0.0.1 {s.port}\n" for s in self.sentinels)
+            sentinels = [f"127.0.0.1 {sentinel.port}" for sentinel in self.sentinels]
+            conf = recommended_files.config("proxy", NAME, {**ON_ONE_MACHINE, "proxy-sentinel": sentinels})
             with uninterrupted():
                 self.proxy = Server("proxy", self.product.sentinel, self.folder, ports[7], conf, "--proxy")
         else:
@@ -66,31 +75,44 @@ class Group:
 
     def _start_joined(self, node_ports: list[int], sentinel_ports: list[int]) -> None:
         members = " ".join(f"127.0.0.1:{node}:{sentinel}" for node, sentinel in zip(node_ports, sentinel_ports))
-        group = f"group-name {NAME}\ngroup-members {members}\ngroup-size 3\n"
+        overrides = ON_ONE_MACHINE | {"group-members": members}
         for port in node_ports:
-            self._add_node(port, group + "strict-mode yes\n")
-        self._add_sentinels(sentinel_ports, group)
+            self._add_node(port, recommended_files.config("node", NAME, {**overrides, "maxmemory": MEMORY_SHARE}))
+        self._add_sentinels(sentinel_ports, recommended_files.config("sentinel", NAME, overrides))
 
     def _start_classic(self, node_ports: list[int], sentinel_ports: list[int]) -> None:
-        primary = f"127.0.0.1 {node_ports[0]}"
+        primary, sample = f"127.0.0.1 {node_ports[0]}", recommended_files.settings("node")
+        conf = "".join(f"{name} {sample[name][0]}\n" for name in ("appendonly", "appendfsync")) + "repl-diskless-sync-delay 0\n"
         for port in node_ports:
-            self._add_node(port, f"replicaof {primary}\n" if self.nodes else "")
+            self._add_node(port, conf + (f"replicaof {primary}\n" if self.nodes else ""))
         for replica in self.nodes[1:]:
             wait(lambda: self._in_sync(replica), 30, f"{replica.name} is in sync")
-        self._add_sentinels(sentinel_ports, f"sentinel monitor {NAME} {primary} 2\n")
+        (down_after,) = recommended_files.settings("sentinel")["sentinel down-after-milliseconds"]
+        # After a split vote, Redis's sentinels wait for twice the failover-timeout, which would be six minutes by default.
+        self._add_sentinels(sentinel_ports, f"sentinel monitor {NAME} {primary} 2\nsentinel down-after-milliseconds {NAME} {down_after}\n"
+                                            f"sentinel failover-timeout {NAME} 5000\n")
+
+    def settings(self) -> dict[str, str]:
+        """Returns the settings that decide what a failover costs, as the running servers report them."""
+        with self.primary().client() as node, self.sentinels[0].client() as sentinel:
+            reported = {**node.config_get("*"), **sentinel.sentinel_master(NAME)}
+        names = ("down-after-milliseconds", "fast-down", "failover-timeout", "strict-mode", "appendonly", "appendfsync")
+        return {
+            **{name: str(reported.get(name, "not available")) for name in names},
+            "clients connect through": "the proxy" if self.proxy else "Sentinel",
+            "clients retry after an error": "no" if self.proxy else "yes",
+        }
 
     def servers(self) -> list[Server]:
         return self.nodes + self.sentinels + ([self.proxy] if self.proxy else [])
 
     def _add_node(self, port: int, conf: str) -> None:
         name = f"node{len(self.nodes) + 1}"
-        conf += 'save ""\nappendonly yes\nrepl-diskless-sync-delay 0\n'
         with uninterrupted():
             self.nodes.append(Server(name, self.product.node, self.folder, port, conf))
         wait(self.nodes[-1].answers, 15, f"{name} responds")
 
     def _add_sentinels(self, ports: list[int], conf: str) -> None:
-        conf += f"sentinel down-after-milliseconds {NAME} {DOWN_AFTER_MS}\nsentinel failover-timeout {NAME} 20000\n"
         program, flags = self.product.sentinel, self.product.sentinel_flags
         for number, port in enumerate(ports, 1):
             page = f"http-port {self.page_port}\n" if self.page_port and number == 1 else ""
@@ -124,43 +146,57 @@ class Group:
             wait(self.proxy.answers, 15, "the proxy responds")
 
     def primary(self) -> Server:
-        with self.sentinels[0].client() as client:
+        with next(filter(Server.running, self.sentinels)).client() as client:
             address = client.sentinel_get_master_addr_by_name(NAME)
         found = next((node for node in self.nodes if address and node.port == int(address[1])), None)
         if found is None:
             raise DemoError(f"the sentinels name {address}, which is no node")
         return found
 
-    def fail_over(self) -> tuple[Outcome, Server]:
-        """Kills the primary under load and waits until every writer writes again. Also returns the dead node."""
+    def _beside(self, node: Server) -> Server:
+        return self.sentinels[self.nodes.index(node)]
+
+    def fail_over(self, fault: Fault) -> tuple[Outcome, Server]:
+        """Makes the primary fail under load, and waits until every writer writes again. Also returns the node that has failed."""
         self._rounds += 1
-        addresses = [("127.0.0.1", sentinel.port) for sentinel in self.sentinels]
-        listeners = [EventListener(address) for address in addresses]
+        # Redis's clients ask the sentinels in this order, so they do not wait for the one that will freeze before the others.
+        last = self._beside(self.primary())
+        addresses = [("127.0.0.1", sentinel.port) for sentinel in sorted(self.sentinels, key=lambda one: one is last)]
+        listeners = {sentinel: EventListener(("127.0.0.1", sentinel.port)) for sentinel in self.sentinels}
         names = [f"round{self._rounds}:writer{i}" for i in range(WRITERS)]
         writers = [PlainWriter(name, self.proxy.port) if self.proxy else SentinelWriter(name, addresses, NAME) for name in names]
-        self._watchers = [*listeners, *writers]
+        self._watchers = [*listeners.values(), *writers]
         for writer in writers:
             wait(lambda: writer.acknowledged() >= 100, 30, "the writers write")
         old = self.primary()
-        killed = old.kill()
-        for listener in listeners:
-            wait(lambda: listener.first("+switch-master", killed), 60, "every sentinel names the new primary")
+        victims = [old] if fault is Fault.CRASH else [old, self._beside(old)]
+        witnesses = [listener for sentinel, listener in listeners.items() if sentinel not in victims]
+        began = time.monotonic()
+        for victim in victims:
+            if fault is Fault.CRASH:
+                victim.kill()
+            else:
+                victim.freeze()
+        for listener in witnesses:
+            wait(lambda: listener.first("+switch-master", began), 60, "every sentinel names the new primary")
         for writer in writers:
-            wait(lambda: writer.first_after(killed), 30, "every writer writes again")
+            wait(lambda: writer.first_after(began), 30, "every writer writes again")
         written = [writer.acknowledged() for writer in writers]
         wait(lambda: all(w.acknowledged() > n + 50 for w, n in zip(writers, written)), 30, "writes resume")
         self._stop_watching()
+        for victim in victims:
+            victim.kill()
         new = self.primary()
         with new.client() as client:
             lost = sum(writer.missing_at(client) for writer in writers)
             duplicated = sum(writer.duplicated_at(client) for writer in writers)
         phases = {
-            event: min(seen) - killed
+            event: min(seen) - began
             for event in PHASES
-            if (seen := [at for listener in listeners if (at := listener.first(event, killed))])
+            if (seen := [at for listener in witnesses if (at := listener.first(event, began))])
         }
         return Outcome(
-            standstill=max(writer.longest_pause(killed) for writer in writers),
+            standstill=max(writer.longest_pause(began) for writer in writers),
             phases=phases,
             acknowledged=sum(writer.acknowledged() for writer in writers),
             lost=lost,
@@ -169,12 +205,13 @@ class Group:
         ), old
 
     def bring_back(self, old: Server) -> tuple[float, int]:
-        """Starts a dead node again and compares its data with the primary's, once it follows that. How long it took, and
-        the number of keys."""
-        begin = time.monotonic()
+        """Restarts what has failed, and compares the old primary's data with its successor's. Returns the seconds until it has
+        caught up, and the number of keys."""
+        primary, begin = self.primary(), time.monotonic()
         with uninterrupted():
-            old.start()
-        primary = self.primary()
+            for server in self.servers():
+                if not server.running():
+                    server.start()
 
         def follows() -> bool:
             state = old.replication()
@@ -204,8 +241,7 @@ class Group:
     def stop(self) -> None:
         self._stop_watching()
         servers = self.servers()
-        for server in servers:
-            if server.process.poll() is None:
-                server.process.terminate()
+        for server in filter(Server.running, servers):
+            server.terminate()
         for server in servers:
             server.stop()

@@ -96,7 +96,7 @@ class Server:
             self.process = subprocess.Popen(
                 self._command, cwd=self.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
                 start_new_session=True,  # Ctrl-C is for the demo, which then stops them in order
-                preexec_fn=lambda: _prctl(PR_SET_PDEATHSIG, signal.SIGTERM),  # The server stops even if the demo is killed.
+                preexec_fn=lambda: _prctl(PR_SET_PDEATHSIG, signal.SIGKILL),  # Even a frozen server ends if the demo is killed.
             )
 
     def client(self) -> redis.Redis:
@@ -112,12 +112,21 @@ class Server:
         with self.client() as client:
             return dict(client.info("replication"))
 
-    def kill(self) -> float:
-        """Ends it as a crash would. The instant of that."""
-        instant = time.monotonic()
+    def kill(self) -> None:
+        """Ends the process as a crash would."""
         self.process.kill()
         self.process.wait()
-        return instant
+
+    def freeze(self) -> None:
+        """Makes the process fall silent. Its connections stay open, like those of a host that has lost its power or its network."""
+        self.process.send_signal(signal.SIGSTOP)
+
+    def running(self) -> bool:
+        return self.process.poll() is None
+
+    def terminate(self) -> None:
+        self.process.terminate()
+        self.process.send_signal(signal.SIGCONT)  # It may be frozen.
 
     def stop(self) -> None:
         if self.process.poll() is None:

@@ -54,18 +54,22 @@ def demo(tmp_path):
 @pytest.mark.quick
 def test_says_what_a_failover_costs(demo):
     text = ""
-    while "is back" not in text:
+    while text.count("is back") < 2:
         line = demo.stdout.readline()
         assert line, text
         text += line
-    ours, theirs = map(float, re.search(r"writes unavailable for +([\d.]+) s +([\d.]+) s", text).groups())
-    assert ours > 0 and theirs > 0, text
-    # The wait of 1 s counts from the sentinels' last reply, which may be a ping or two before the death.
-    time_limit(0.8 <= ours < theirs, text)
-    assert re.search(r"errors seen by clients +0 +[1-9]\d*\n", text), text
-    assert re.search(r"writes applied twice +0 +\d+\n", text), text
-    assert re.search(r"writes lost +0 of \d{3,} ", text), text
-    assert re.search(r"old primary is back: .* the same \d+ keys", text), text
+    settings, crash, silence = re.split(r"\nA crash:|\nA silent host:", text)
+    for row in ("down-after-milliseconds +1000 +1000", "fast-down +yes +not available", "strict-mode +yes +not available"):
+        assert re.search(row, settings), text
+    # Only a silent host costs the wait of 1 s. It counts from the sentinels' last reply, which may be a ping or two before the fault.
+    for result, least, most in ((crash, 0, 0.5), (silence, 0.8, 1.5)):
+        ours, theirs = map(float, re.search(r"writes unavailable for +([\d.]+) s +([\d.]+) s", result).groups())
+        assert ours > 0 and theirs > 0, text
+        time_limit(least <= ours < min(most, theirs), text)
+        assert re.search(r"errors seen by clients +0 +[1-9]\d*\n", result), text
+        assert re.search(r"writes applied twice +0 +\d+\n", result), text
+        assert re.search(r"writes lost +0 of \d{3,} ", result), text
+        assert re.search(r"old primary is back: .* the same \d+ keys", result), text
     with urllib.request.urlopen(re.search(r"http://\S+", text)[0], timeout=5) as answer:
         assert answer.status == 200
 
