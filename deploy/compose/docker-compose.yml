@@ -11,8 +11,9 @@
 # http://127.0.0.1:3000 is the dashboard, http://127.0.0.1:9090/alerts the alerts, http://127.0.0.1:9500 the live page of a
 # sentinel, and http://127.0.0.1:9359 that of the proxy. There is no password: every port is open to this machine only.
 #
-# All nodes have the same settings, and so have all sentinels. They find each other under the DNS name `members` and elect
-# the primary. An edited setting applies at the next `up`, because the volumes hold only data and learned state.
+# The servers read the image's copy of configs/recommended, and the variables below override it. They find each other under
+# the DNS name `members` and elect the primary. An edited setting applies at the next `up`, because the volumes hold only data
+# and learned state.
 #
 # If your containers come from a version of this file with fixed addresses, run `down` (without -v) before `up --build`.
 
@@ -25,11 +26,13 @@ x-holdfast: &holdfast
 
 x-node: &node
   <<: *holdfast
-  command: [holdfast-node]
+  command: [holdfast-node, /usr/share/holdfast/recommended/node.conf]
   environment:
-    HOLDFAST_GROUP_NAME: mymaster
-    HOLDFAST_STATE_DIR: /data
-    HOLDFAST_APPENDONLY: "yes"
+    HOLDFAST_GROUP_MEMBERS: members
+    HOLDFAST_STRICT_MODE: "no"  # See strict.yml.
+    HOLDFAST_MAXMEMORY: 25%  # The three nodes share one machine.
+    HOLDFAST_REQUIREPASS_FILE: &none '""'
+    HOLDFAST_MASTERAUTH_FILE: *none
     HOLDFAST_PROTECTED_MODE: "no"
     HOLDFAST_HTTP_PORT: "9379"
     HOLDFAST_HTTP_BIND: 0.0.0.0
@@ -38,14 +41,11 @@ x-node: &node
 
 x-sentinel: &sentinel
   <<: *holdfast
-  command: [holdfast-sentinel]
+  command: [holdfast-sentinel, /usr/share/holdfast/recommended/sentinel.conf]
   environment:
-    HOLDFAST_SENTINEL_GROUP_NAME: mymaster
     HOLDFAST_SENTINEL_GROUP_MEMBERS: members
-    HOLDFAST_SENTINEL_GROUP_SIZE: "3"
-    HOLDFAST_SENTINEL_DOWN_AFTER_MILLISECONDS: mymaster 1000
-    HOLDFAST_SENTINEL_FAST_DOWN: mymaster yes
-    HOLDFAST_SENTINEL_STATE_DIR: /data
+    HOLDFAST_SENTINEL_REQUIREPASS_FILE: *none
+    HOLDFAST_SENTINEL_MASTERAUTH_FILE: *none
     HOLDFAST_SENTINEL_PROTECTED_MODE: "no"
     HOLDFAST_SENTINEL_HTTP_PORT: "9500"
     HOLDFAST_SENTINEL_HTTP_BIND: 0.0.0.0
@@ -62,13 +62,18 @@ services:
 
   proxy:
     <<: *holdfast
-    command: [holdfast-sentinel, --proxy]
+    # A variable would add to the sample's example sentinels instead of replacing them.
+    command:
+      - sh
+      - -c
+      - grep -v ^proxy-sentinel /usr/share/holdfast/recommended/proxy.conf >proxy.conf && exec holdfast-sentinel proxy.conf --proxy
     environment:
-      HOLDFAST_PROXY_GROUP: mymaster
       HOLDFAST_PROXY_SENTINEL: |
         sentinel1 26379
         sentinel2 26379
         sentinel3 26379
+      HOLDFAST_PROXY_SENTINEL_PASS_FILE: *none
+      HOLDFAST_PROXY_MASTERAUTH_FILE: *none
       HOLDFAST_PROXY_BIND: 0.0.0.0
       HOLDFAST_PROXY_HTTP_PORT: "9359"
       HOLDFAST_PROXY_HTTP_BIND: 0.0.0.0

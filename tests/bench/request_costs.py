@@ -7,6 +7,7 @@ from collections.abc import Callable
 
 import callgrind
 import machine
+import samples
 from callgrind import LAUNCHER, Counter, Counts
 from clients import load
 from deployed import OPTIONS
@@ -31,9 +32,9 @@ def single(stack: contextlib.ExitStack, make: Make) -> dict[str, Server]:
     return {"node": stack.enter_context(Server(make, PATIENCE_SECONDS, cores=CORES, load_cores=CORES, launcher=LAUNCHER))}
 
 
-def replicated(stack: contextlib.ExitStack, make: Make, strict: bool = False) -> dict[str, Server]:
+def replicated(stack: contextlib.ExitStack, make: Make, strict: bool = False, **options: str) -> dict[str, Server]:
     place = {"launcher": LAUNCHER, "patience": PATIENCE_SECONDS, "load_cores": CORES}
-    group = ReplicatedGroup(stack, make, 2, strict, CORES, CORES, **place, **OPTIONS)
+    group = ReplicatedGroup(stack, make, 2, strict, CORES, CORES, **place, **(options | OPTIONS))
     if strict:
         group.start_sentinels(DOWN_AFTER_MS)
     group.wait_until_settled()
@@ -45,7 +46,12 @@ def replicated(stack: contextlib.ExitStack, make: Make, strict: bool = False) ->
 
 
 def recommended(stack: contextlib.ExitStack, make: Make) -> dict[str, Server]:
-    return replicated(stack, make, strict=True)
+    """Both builds get the recommended node's settings, so those that the previous release would refuse are left out."""
+    # ReplicatedGroup places and connects the nodes itself, and I/O threads would make the counts vary.
+    left_out = {"group-name", "group-members", "group-size", "bind", "port", "io-threads", *samples.NO_PASSWORDS, *samples.NO_HTTP,
+                *samples.NEWER_OPTIONS}
+    options = {name: value for name, (value,) in samples.settings("node").items() if name not in left_out}
+    return replicated(stack, make, strict=True, **options)
 
 
 ROWS: dict[Setup, list[Work]] = {

@@ -34,7 +34,7 @@ def short_syntax(volume: str | dict) -> str:
 
 
 class Project:
-    """What `docker compose` does with the file. A service's volume is a directory that outlives its process."""
+    """What `docker compose` does with the file. A service's volume is its working directory, which outlives its process."""
 
     def __init__(self, space, hosts):
         self.space, self.described = space, services()
@@ -53,10 +53,10 @@ class Project:
 
     def up(self, *names):
         for name in names:
-            service, volume = self.described[name], self.space.subfolder(name)
+            service = self.described[name]
             assert list(map(short_syntax, service.get("volumes", []))) == ([] if name == "proxy" else [f"{name}:/data:rw"])
-            environment = {key: str(volume) if value == "/data" else value for key, value in service["environment"].items()}
-            self.run(name, [ROOT / "deploy/package/entrypoint", *service["command"]], environment)
+            command = [word.replace("/usr/share/holdfast", str(ROOT / "configs")) for word in service["command"]]
+            self.run(name, [ROOT / "deploy/package/entrypoint", *command], service["environment"])
 
     def run(self, name, argv, environment=()):
         names = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', self.space.folder / "hosts"]

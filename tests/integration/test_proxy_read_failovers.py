@@ -6,6 +6,7 @@ import threading
 import types
 
 import pytest
+import samples
 from harness import free_port, poll
 from joined_group import NAME, JoinedGroup
 from proxies import PlainClient, start_proxy
@@ -16,7 +17,8 @@ pytestmark = pytest.mark.ours
 
 class RecommendedGroup(JoinedGroup):
     def conf(self, role):
-        return super().conf(role) + ("io-threads 2\nmaxmemory 100mb\n" if role == "node" else "")
+        sample = samples.on_loopback(role, NAME, {"group-members": None})
+        return sample + super().conf(role) + ("io-threads 2\nmaxmemory 100mb\n" if role == "node" else "")
 
 
 @pytest.fixture

@@ -164,7 +164,8 @@ def test_a_node_that_returns_empty_from_a_power_cut_is_not_waited_for(space: Wor
 
 
 def test_a_node_that_has_copied_the_unconfirmed_primary_is_not_waited_for(space: Workspace) -> None:
-    with written_group(space) as (group, writer):
+    """Only a node without state-dir does that, because it finds `replicaof` in its rewritten config file."""
+    with written_group(space, node_conf='state-dir ""\n') as (group, writer):
         primary = group.machine_of(group.wait_primary())
         wiped, late = (machine for machine in group.machines if machine is not primary)
         writer.wait_write(time.time() + 2.5)

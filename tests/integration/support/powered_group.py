@@ -8,21 +8,14 @@ import subprocess
 import threading
 import time
 
+import samples
 from fault_group import FaultGroup, Machine, Member
 from faulty_disk import LAYER, power_cut
-from harness import ROOT, Server, Workspace, patience, poll
+from harness import Server, Workspace, patience, poll
 from hosts import Host, Network
 from proxies import PlainClient
 
-OPEN = "protected-mode no\n"  # The samples' password is left out, and the namespaces reach only each other.
 KEY = re.compile(rb"write:(\d+);")
-
-
-def recommended(name: str, hosts: list[Host]) -> str:
-    text = (ROOT / f"configs/recommended/{name}.conf").read_text().replace("mymaster", "g")
-    for number, host in enumerate(hosts, 1):
-        text = text.replace(f"10.0.0.{number}", host.address)
-    return re.sub(r"(?m)^\S+ /etc/.*\n", "", text)
 
 
 class PoweredMember(Member):
@@ -83,13 +76,14 @@ class PoweredGroup(FaultGroup):
         self.sentinels = [PoweredMember(space, "sentinel", i, host) for i, host in enumerate(hosts, 1)]
         self.members = self.nodes + self.sentinels
         self.machines = [Machine(f"machine{i}", *pair) for i, pair in enumerate(zip(self.nodes, self.sentinels), 1)]
+        addresses = [host.address for host in hosts]
         for member in self.members:
             ends.callback(lambda member=member: member.process and member.process.kill())  # A shutdown would wait for a handover.
-            member.start(recommended(member.role, hosts) + OPEN + (node_conf if member.role == "node" else sentinel_conf), wait=True)
+            member.start(samples.on_hosts(member.role, addresses) + (node_conf if member.role == "node" else sentinel_conf), wait=True)
         poll(lambda: all(self.sentinel_call(each, "GET-MASTER-ADDR-BY-NAME", "g") for each in self.sentinels), 60, "a primary")
         self.wait_whole(saved=True)
         path = space.subfolder("proxy") / "proxy.conf"
-        path.write_text(recommended("proxy", hosts))
+        path.write_text(samples.on_hosts("proxy", addresses))
         with self.client_host:
             proxy = Server("proxy", [space.binary("sentinel"), path, "--proxy"], path.parent, 6379)
             space.processes.append(proxy)

@@ -5,21 +5,29 @@ import re
 import threading
 import time
 
+import samples
 from fault_group import FaultGroup, Machine, Member
 from harness import ROOT, Server, Workspace, poll
 from hosts import Network
 from proxies import PlainClient
 
 OPEN = "bind *\nprotected-mode no\n"  # in namespaces that reach only each other
-RECOMMENDED = "strict-mode yes\nappendfsync always\nio-threads 2\nmaxmemory 1gb\n"
+NO_WAITING = "repl-diskless-sync-delay 0\nshutdown-timeout 0\n"
+THREADS = "io-threads 2\n"  # `auto` starts none on a small machine.
 
 
-def sample(name: str) -> str:
-    return (ROOT / f"configs/{name}.conf").read_text().replace("mymaster", "g")
+def classic(role: str, addresses: list[str], is_first: bool = False) -> str:
+    """Returns a sample of configs/ for a classic group on these hosts, of which the first has the primary."""
+    text = (ROOT / f"configs/{role}.conf").read_text().replace("mymaster", "g")
+    if role == "proxy":
+        return re.sub(r"(?m)^proxy-sentinel .*\n", "".join(f"proxy-sentinel {address} 26379\n" for address in addresses), text)
+    if role == "sentinel":
+        return re.sub(r"(?m)^sentinel monitor .*", f"sentinel monitor g {addresses[0]} 6379 2", text) + OPEN
+    return text + OPEN + ("" if is_first else f"replicaof {addresses[0]} 6379\n")
 
 
 class ShippedGroup(FaultGroup):
-    """With `recommended`, the group is joined and strict, and its nodes have I/O threads and a memory limit."""
+    """With `recommended`, the group runs configs/recommended, and otherwise the samples for a classic group."""
 
     def __init__(self, space: Workspace, ends: contextlib.ExitStack, recommended: bool, node_conf: str = "",
                  sentinel_conf: str = "") -> None:
@@ -29,25 +37,25 @@ class ShippedGroup(FaultGroup):
         self.sentinels = [Member(space, "sentinel", i, host) for i, host in enumerate(hosts, 1)]
         self.members = self.nodes + self.sentinels
         self.machines = [Machine(f"machine{i}", *pair) for i, pair in enumerate(zip(self.nodes, self.sentinels), 1)]
-        first = hosts[0].address
-        joined = f"group-name g\ngroup-members {' '.join(host.address for host in hosts)}\ngroup-size 3\n"
+        addresses = [host.address for host in hosts]
+
+        def sample(role: str, is_first: bool = False) -> str:
+            return samples.on_hosts(role, addresses) if recommended else classic(role, addresses, is_first)
+
         for node in self.nodes:
-            place = joined + RECOMMENDED if recommended else "" if node is self.nodes[0] else f"replicaof {first} 6379\n"
             node.preload()
-            node.start(sample("node") + OPEN + "repl-diskless-sync-delay 0\nshutdown-timeout 0\n" + place + node_conf)
-        place = joined if recommended else f"sentinel monitor g {first} 6379 2\n"
+            node.start(sample("node", node is self.nodes[0]) + NO_WAITING + (THREADS if recommended else "") + node_conf)
         for sentinel in self.sentinels:
-            sentinel.start(re.sub(r"(?m)^sentinel monitor .*\n", place, sample("sentinel")) + OPEN + sentinel_conf)
+            sentinel.start(sample("sentinel") + sentinel_conf)
         for sentinel in self.sentinels:
             with sentinel.client() as client:
                 poll(lambda client=client: client.sentinel_get_master_addr_by_name("g"), 60, "the group has a primary")
         self.wait_whole(saved=True)
-        self._start_proxy()
+        self._start_proxy(sample("proxy"))
 
-    def _start_proxy(self) -> None:
+    def _start_proxy(self, conf: str) -> None:
         path = self.space.subfolder("proxy") / "proxy.conf"
-        sentinels = "".join(f"proxy-sentinel {sentinel.host.address} 26379\n" for sentinel in self.sentinels)
-        path.write_text(re.sub(r"(?m)^proxy-sentinel .*\n", sentinels, sample("proxy")))
+        path.write_text(conf)
         with self.client_host:
             proxy = Server("proxy", [self.space.binary("sentinel"), path, "--proxy"], path.parent, 6379)
             self.space.processes.append(proxy)

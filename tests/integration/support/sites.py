@@ -18,6 +18,7 @@ from typing import Any
 
 import redis
 
+import samples
 from deployments import Refused, decoded
 from differential import Bare
 from harness import SLOW, Server, Workspace, free_port, patience, poll
@@ -35,7 +36,8 @@ SHAPES = {
     "classic": RDB,
     "joined": AOF,
     "strict": AOF + "strict-mode yes\n",
-    "recommended": AOF + "strict-mode yes\nio-threads 2\nmaxmemory 256mb\n",
+    # These lines override configs/recommended. Tests kill whole sites, and need I/O threads and the same limit on every machine.
+    "recommended": AOF + "io-threads 2\nmaxmemory 256mb\n",
 }
 
 
@@ -164,13 +166,15 @@ class Site:
         for node in self.running():
             call(node, "CONFIG", "SET", "site-name", name, "site-peer", peers)
 
-    def _joining(self) -> str:
+    def _joining(self, role: str) -> str:
         members = " ".join(f"127.0.0.1:{node}:{sentinel}" for node, sentinel in zip(self.ports, self.sentinel_ports))
-        return f"group-name {self.name}\ngroup-members {members}\ngroup-size 3\n" if self.shape in ("joined", "recommended") else ""
+        if self.shape == "recommended":
+            return samples.on_loopback(role, self.name, {"group-members": members})
+        return f"group-name {self.name}\ngroup-members {members}\ngroup-size 3\n" if self.shape == "joined" else ""
 
     def start_node(self, index: int = 0, *options: object, **arguments: object) -> Server:
         """Starts or restarts a node with a regenerated config file. The arguments are those of Workspace.node()."""
-        conf = NODE + SHAPES[self.shape] + (self._joining() or (f"replicaof 127.0.0.1 {self.ports[0]}\n" if index else ""))
+        conf = (self._joining("node") or (f"replicaof 127.0.0.1 {self.ports[0]}\n" if index else "")) + NODE + SHAPES[self.shape]
         if self.configured:
             conf += f"site-name {self.name}\n" + "".join(f"site-peer {line}\n" for line in self.peer_lines())
         self.nodes[index] = self.space.node(f"{self}{index}", conf + self.conf, *options, port=self.ports[index], **arguments)
@@ -180,7 +184,7 @@ class Site:
         for index in range(len(self.ports)):
             self.start_node(index, **arguments)
         if self.sentinel_ports:
-            conf = self._joining() or f"sentinel monitor {self} 127.0.0.1 {self.ports[0]} 2\n"
+            conf = self._joining("sentinel") or f"sentinel monitor {self} 127.0.0.1 {self.ports[0]} 2\n"
             conf += f"sentinel down-after-milliseconds {self} {self.down_after_ms}\nsentinel fast-down {self} yes\n"
             self.sentinels = [self.space.sentinel(f"{self}{index}-sentinel", conf, port=port)
                               for index, port in enumerate(self.sentinel_ports)]
@@ -195,7 +199,7 @@ class Site:
 
     def wait_whole(self) -> None:
         """Waits until the running replicas follow the primary, and the sentinels could promote any of them."""
-        sentinels, strict = list(filter(Server.running, self.sentinels)), "strict-mode" in SHAPES[self.shape]
+        sentinels, strict = list(filter(Server.running, self.sentinels)), self.shape in ("strict", "recommended")
         poll(lambda: settled(self.running(), self.primary, sentinels, self.name, strict=strict, complete=False,
                              identified=bool(sentinels)), 60, f"the group of {self} has settled", 0.05)
 

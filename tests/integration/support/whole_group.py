@@ -14,11 +14,13 @@ import select
 import ssl
 from collections.abc import Iterator
 
+import samples
 from certificates import Certificates
 from deployments import FILLER, NODE, PORTS, Instance, JoinedGroup, Setup, decoded, fields
 from differential import Bare
 from harness import ROOT, SLOW, Server, Workspace, poll
 from hosts import Host
+from releases import PREVIOUS
 
 PASSWORD = "whole-password"
 PROXY_PORT = 6380  # The next two ports are for TLS and HTTP.
@@ -33,13 +35,10 @@ def documented_user(name: str, connection: str) -> str:
     return f"user {name} on >{name}-password {rules}\n"
 
 
-def sample(role: str, for_cache: bool = False) -> str:
-    """Returns a recommended config file without its addresses and password files."""
-    text = (ROOT / f"configs/recommended/{role}.conf").read_text().replace("mymaster", "g")
-    if for_cache:
-        text, lines = re.split(r"(?m)^# For a cache, .*\n", text)
-        text += re.sub(r"(?m)^# ", "", lines)
-    return re.sub(r"(?m)^(#|group-|port |proxy-sentinel |\S+-file ).*\n", "", text)
+def sample(role: str, overrides: dict[str, object], cache: bool = False) -> str:
+    """Returns a recommended config file. Access adds the ports and the passwords, and JoinedGroup's name lists the members."""
+    members = {} if role == "proxy" else {"group-members": "members.test"}
+    return samples.config(role, "g", samples.NO_PASSWORDS | {"port": None} | members | overrides, cache)
 
 
 class Access:
@@ -86,6 +85,19 @@ class SecuredInstance(Instance):
     def regenerate(self, text: str | None = None) -> None:
         super().regenerate((text or self.template) + self.access.conf(self.role))
 
+    def start(self, *options: object) -> None:
+        """Comments out the options that the previous release would refuse while it runs, as the steps for a rollback say."""
+        mark = "# newer: "
+        text = self.conf.read_text().replace(mark, "")
+        if self.programs == PREVIOUS:
+            text = re.sub(rf"(?m)^(?=({'|'.join(samples.NEWER_OPTIONS)}) )", mark, text)
+        self.conf.write_text(text)
+        super().start(*options)
+
+    def insist(self, *words: object) -> object:
+        """Skips CONFIG REWRITE. Events use it to undo what a failover has saved, but with state-dir that is nothing."""
+        return "OK" if words == ("CONFIG", "REWRITE") else super().insist(*words)
+
     @contextlib.contextmanager
     def connection(self, timeout: float) -> Iterator[Bare]:
         """Reuses the last connection unless the server has closed it, because handshakes would take most of a test's CPU time."""
@@ -130,11 +142,13 @@ class WholeGroup(JoinedGroup):
 
     def node_conf(self, primary: str | None) -> str:
         cache = self.setup.persistence == "cache"
-        return (f"{self.JOIN}{sample('node', cache)}{NODE}protected-mode yes\nio-threads 2\nmaxmemory {MAXMEMORY}\n"
-                + ("maxmemory-policy volatile-lru\nrdb-del-sync-files yes\n" if cache else ""))
+        overrides = {"io-threads": 2, "maxmemory": MAXMEMORY, "protected-mode": "yes"}
+        if cache:
+            overrides |= {"maxmemory-policy": "volatile-lru", "rdb-del-sync-files": "yes"}
+        return NODE + sample("node", overrides, cache)
 
     def sentinel_conf(self, primary: str | None) -> str:
-        return self.JOIN + sample("sentinel") + self.timeouts()
+        return sample("sentinel", {}) + self.timeouts()
 
     def names(self, members: list[Instance]) -> str:
         return super().names(members) + "".join(f"{member.address} {member}.test\n" for member in members)
@@ -148,10 +162,11 @@ class WholeGroup(JoinedGroup):
     def start_proxy(self, host: Host, port: int = PROXY_PORT) -> Server:
         name = f"proxy{len(self.proxies) + 1}"
         path = self.space.subfolder(name) / f"{name}.conf"
-        sentinels = "".join(f"proxy-sentinel {sentinel}.test 26379\n" for sentinel in self.sentinels)
-        # On a busy machine, an event can keep the group down for longer than the default hold time.
-        path.write_text(f"{sample('proxy')}{self.access.conf('proxy')}{sentinels}proxy-hold-time {int(180_000 * SLOW)}\n"
-                        f"port {port}\ntls-port {port + 1}\nhttp-port {port + 2}\n")
+        path.write_text(self.access.conf("proxy") + sample("proxy", {
+            "proxy-sentinel": [f"{sentinel}.test 26379" for sentinel in self.sentinels],
+            "port": port, "tls-port": port + 1, "http-port": port + 2,
+            # On a busy machine, an event can keep the group down for longer than the default hold time.
+            "proxy-hold-time": int(180_000 * SLOW)}))
         with host:
             process = Server(name, [self.launcher(self.space.binary("sentinel")), path, "--proxy"], path.parent, port, PASSWORD)
         process.http_port = port + 2
@@ -164,13 +179,21 @@ class WholeGroup(JoinedGroup):
         """Connects to the proxy of the calling thread's host."""
         return self.access.connect("127.0.0.1", PROXY_PORT + 1, timeout, user)
 
+    def set_on_sentinels(self, option: str, value: object) -> None:
+        """Also edits their files, because SENTINEL SET lasts only until a restart."""
+        for sentinel in self.sentinels:
+            others = re.sub(rf"(?m)^sentinel {option} .*\n", "", sentinel.conf.read_text())
+            sentinel.conf.write_text(f"{others}sentinel {option} g {value}\n")
+            sentinel.insist("SENTINEL", "SET", "g", option, value)
+
+    def set_timeout(self, milliseconds: int) -> None:
+        self.set_on_sentinels("down-after-milliseconds", milliseconds)
+
     @contextlib.contextmanager
     def without_fast_down(self) -> Iterator[None]:
-        for sentinel in self.sentinels:
-            sentinel.insist("SENTINEL", "SET", "g", "fast-down", "no")
+        self.set_on_sentinels("fast-down", "no")
         yield
-        for sentinel in self.sentinels:
-            sentinel.insist("SENTINEL", "SET", "g", "fast-down", "yes")
+        self.set_on_sentinels("fast-down", "yes")
 
     def filler(self) -> tuple:
         """Returns a write that a full cache has to make room for."""
