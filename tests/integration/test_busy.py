@@ -159,7 +159,7 @@ def test_voters_may_take_as_long_for_a_write_as_their_primary(space: Workspace) 
 @pytest.mark.timing
 def test_it_works_with_tls_threads_renamed_commands_and_the_documented_user(space: Workspace) -> None:
     space.certificates = Certificates(space.subfolder("certificates"))
-    rules = re.search(r"`(allchannels \+multi.*?)`", (ROOT / "docs/operating/sentinel.md").read_text())[1].replace("\\", "")
+    rules = re.search(r"`(allchannels \+multi.*?)`", (ROOT / "docs/reference/sentinel.md").read_text())[1].replace("\\", "")
     conf = f"io-threads 2\nuser watcher on >secret {rules}\nrename-command SLAVEOF follow\nrename-command EVAL hidden\n"
     extra = "sentinel auth-user myprimary watcher\nsentinel auth-pass myprimary secret\nsentinel rename-command myprimary SLAVEOF follow\n"
     group = start_group(space, conf, PATIENT + extra, replicas=1, sentinels=1, down_after_ms=1000)

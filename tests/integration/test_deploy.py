@@ -32,7 +32,7 @@ def test_prometheus_accepts_its_files():
 
 def test_the_guide_says_what_this_version_needs():
     version = re.search(r"^project\(holdfast VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text(), re.M)[1]
-    assert f"| {version} |" in (ROOT / "docs/operating/maintenance.md").read_text()
+    assert re.search(rf"^### \S+ to {version}$", (ROOT / "docs/CHANGELOG.md").read_text(), re.M)
 
 
 def test_the_guide_has_prometheus_scrape_often_enough():

@@ -378,7 +378,7 @@ def test_a_classic_group_is_converted_without_losing_a_write(space: Workspace, s
 
 
 def test_a_refusal_of_sentinel_member_is_logged_and_the_documented_permission_ends_it(space: Workspace) -> None:
-    page = (ROOT / "docs/operating/sentinel.md").read_text().replace("\\", "")
+    page = (ROOT / "docs/reference/sentinel.md").read_text().replace("\\", "")
     classic, joined = re.findall(r"`(&__sentinel__:hello .*?)`. A joined group also needs `(.*?)`", page)[0]
     group = JoinedGroup(space, regenerate=False)
     login = f"user peer on >secret {classic}\nsentinel sentinel-user peer\nsentinel sentinel-pass secret\n"

@@ -1,22 +1,23 @@
-"""docs/operating/maintenance.md as typed, while clients write."""
+"""The procedures of docs/operating/maintenance.md and classic.md as typed, while clients write. test_upgrading.py runs the upgrades."""
 
 import pytest
 
 import recommended
 from client_load import PASSWORD, Load
-from guides import blocks, follow, outside
+from guides import blocks, follow, only_block, section
 from machine_network import Machines
 from machines import available
 
 pytestmark = [pytest.mark.ours, pytest.mark.skipif(available() is not None, reason=str(available()))]
-PAGE = "docs/operating/maintenance.md"
-STEPS = {block.number: block.text for block in blocks(PAGE) if block.number in outside(PAGE, "Upgrade")}  # see test_upgrading.py
-PASSWORD_STEPS = [number for number, text in STEPS.items() if "another-password" in text]
+PAGE, CLASSIC = "docs/operating/maintenance.md", "docs/operating/classic.md"
 
 
-def step(words):
-    (number,) = (number for number, text in STEPS.items() if words in text)
-    return number
+def commands(page: str, heading: str) -> list[str]:
+    return [block.text for block in blocks(page) if block.number in section(page, heading)]
+
+
+RESTART, WAIT = commands(CLASSIC, "Stop or reboot a host")
+FIND_PRIMARY, DISABLE, _ = commands(CLASSIC, "Replace a host")
 
 
 def make_group(machines):
@@ -29,8 +30,8 @@ def make_group(machines):
 
 
 def join(machine, primary):
-    (commands,) = (block.text for block in blocks("docs/operating/install.md") if block.place == "every host")
-    machine.run(commands.replace("10.0.0.1", primary).replace("password=123456", f"password='{PASSWORD}'"))
+    typed = only_block(CLASSIC, "Setting up").text
+    machine.run(typed.replace("10.0.0.1", primary).replace("password=123456", f"password='{PASSWORD}'"))
 
 
 def ask(machine, commands):
@@ -41,7 +42,7 @@ def is_primary(machine):
     return "role:master" in ask(machine, "redis-cli info replication")
 
 
-def test_hosts_are_stopped_and_replaced():
+def test_hosts_of_a_classic_group_are_stopped_and_replaced():
     with Machines("db1", "db2", "db3", "db4") as machines:
         *first, new = machines
         make_group(first)
@@ -57,14 +58,16 @@ def test_hosts_are_stopped_and_replaced():
             return "redis-cli -p 26379 sentinel ckquorum mymaster | grep NOQUORUM"
 
         def joins():
-            join(new, first[0].run(STEPS[step("get-master-addr")]).split()[0])
+            join(new, first[0].run(FIND_PRIMARY).split()[0])
             ask(new, "until redis-cli info replication | grep master_link_status:up; do sleep 0.1; done")
             return "until redis-cli -p 26379 sentinel ckquorum mymaster | grep '^OK 4'; do sleep 0.1; done"
 
         old, others = first[2], [first[0], first[1], new]
-        classic = set(STEPS) - {*PASSWORD_STEPS, step("group-members")}
-        follow(PAGE, first, {step("quorum 2"): paused, step("disable --now"): joins}, PASSWORD,
-               {"the old host": [old], "the other hosts": others}, only=classic, values={"10.0.0.3": old.address})
+        pausing, replacing = section(PAGE, "Pause failovers"), sorted(section(CLASSIC, "Replace a host"))
+        follow(CLASSIC, first, password=PASSWORD, only=section(CLASSIC, "Stop or reboot a host"))
+        follow(PAGE, first, {max(pausing): paused}, PASSWORD, only=pausing)
+        follow(CLASSIC, first, {replacing[1]: joins}, PASSWORD, {"the old host": [old], "the other hosts": others}, only=replacing,
+               values={"10.0.0.3": old.address})
         load.check()
 
 
@@ -74,21 +77,21 @@ def test_members_of_a_joined_group_are_stopped_and_replaced() -> None:
         recommended.start(members, application)
         primary = recommended.wait_complete(members)
         with recommended.undisturbed_client(application):
-            ask(primary, STEPS[step("systemctl stop")])
-            ask(primary, STEPS[step("ckquorum")])
+            ask(primary, RESTART)
+            ask(primary, WAIT)
 
             old = recommended.wait_complete(members)
             remaining = [member for member in members if member is not old]
             members = [*remaining, new]
-            old.run(STEPS[step("disable --now")])
+            old.run(DISABLE)
             recommended.run_step(new, recommended.START_MEMBER, members)
             for member in remaining:
-                member.run(STEPS[step("group-members")].replace("10.0.0.1 10.0.0.2 10.0.0.4", " ".join(m.name for m in members)))
-                ask(member, STEPS[step("ckquorum")])
+                member.run(only_block(PAGE, "Replace a host").text.replace("10.0.0.1 10.0.0.2 10.0.0.4", " ".join(m.name for m in members)))
+                ask(member, WAIT)
             recommended.wait_complete(members).run(recommended.KILL_NODE)
 
 
-def test_the_password_is_changed():
+def test_the_password_of_a_classic_group_is_changed():
     with Machines("db1", "db2", "db3") as machines:
         make_group(machines)
         load = Load(machines)
@@ -97,7 +100,8 @@ def test_the_password_is_changed():
             load.use_password("another-password")
             return ":"
 
-        follow(PAGE, machines, {PASSWORD_STEPS[-1]: clients_know}, PASSWORD, only=PASSWORD_STEPS)
+        steps = section(CLASSIC, "Change the password")
+        follow(CLASSIC, machines, {max(steps): clients_know}, PASSWORD, only=steps)
         for machine in machines:  # all of it outlives a restart, and who still has the old password is refused
             machine.run("""
                 export REDISCLI_AUTH=another-password

@@ -4,15 +4,20 @@ import re
 import subprocess
 
 import pytest
+import redis
 
+import recommended
 from client_load import PASSWORD, Load
-from guides import blocks, follow, outside
-from harness import BIN, REDIS
+from guides import blocks, follow, section
+from harness import BIN, REDIS, poll
 from machine_network import Machines
-from machines import available
+from machines import Machine, available
+from writer import PlainWriter  # client_load has put its directory on the path.
 
 pytestmark = pytest.mark.ours
 PAGE = "docs/operating/moving.md"
+TO_CLASSIC = {block.number for block in blocks(PAGE) if block.place in ("the joined primary", "every member")}
+TO_REDIS = section(PAGE, "Rolling back") - TO_CLASSIC  # test_package.py runs the commands for a single node.
 
 
 def test_the_way_back_leaves_no_option_that_redis_refuses(space):
@@ -45,8 +50,56 @@ def test_moving_to_holdfast_and_back_loses_no_write():
     with Machines("db1", "db2", "db3") as machines:
         start_redis(machines)
         load = Load(machines)
-        follow(PAGE, machines, password=PASSWORD, only=outside(PAGE, "A single node"))  # see test_package.py
+        follow(PAGE, machines, password=PASSWORD, only=section(PAGE, "A Sentinel group") | TO_REDIS)
         load.check()
-        for machine in machines:
-            running = machine.run("systemctl --plain --no-legend list-units 'redis-*' 'holdfast-*@*'")
-            assert "redis-server" in running and "redis-sentinel" in running and "holdfast" not in running, running
+        assert_only_redis_runs(machines)
+
+
+def assert_only_redis_runs(machines: list[Machine]) -> None:
+    for machine in machines:
+        running = machine.run("systemctl --plain --no-legend list-units 'redis-*' 'holdfast-*@*'")
+        assert "redis-server" in running and "redis-sentinel" in running and "holdfast" not in running, running
+
+
+def primary_among(members: list[Machine]) -> Machine:
+    with recommended.client_on(members[0], 26379) as sentinel:
+        address = sentinel.sentinel_master("mymaster")["ip"]
+    return next(member for member in members if member.address == address)
+
+
+@pytest.mark.ci
+@pytest.mark.skipif(available() is not None, reason=str(available()))
+def test_the_recommended_deployment_returns_to_redis_while_clients_write() -> None:
+    with Machines("db1", "db2", "db3", "app") as (*members, application):
+        recommended.start(members, application)
+        primary = recommended.wait_complete(members)
+        for member in members:
+            member.run("rm /etc/init.d/redis-*")  # See start_redis().
+            with recommended.client_on(member) as node:
+                node.execute_command("ACL", "SETUSER", "billing", "on", ">secret", "~billing:*", "+@read")
+        in_order = [*(member for member in members if member is not primary), primary]
+        with application:
+            writer = PlainWriter("throughout", 6379, PASSWORD)
+
+        def wait_for_writes() -> None:
+            before = writer.acknowledged()
+            poll(lambda: writer.acknowledged() > before + 50, 60, "the proxy's client writes")
+
+        try:
+            with recommended.undisturbed_client(application):
+                follow(PAGE, members, password=PASSWORD, only=TO_CLASSIC, places={"the joined primary": [primary], "every member": in_order})
+            follow(PAGE, members, password=PASSWORD, only=TO_REDIS)
+            wait_for_writes()
+        finally:
+            writer.stop()
+        assert_only_redis_runs(members)
+        with recommended.client_on(application) as client:
+            assert "holdfast_version" not in client.info("server")
+            assert (writer.missing_at(client), writer.duplicated_at(client)) == (0, 0)
+
+        # Redis's sentinels can replace the primary, and its successor has the users.
+        primary = primary_among(members)
+        primary.run("systemctl stop redis-server")
+        poll(lambda: primary_among(members) is not primary, 90, "Redis's sentinels fail over", 0.5)
+        with primary_among(members), redis.Redis("127.0.0.1", username="billing", password="secret") as billing:
+            assert billing.get("billing:1") is None

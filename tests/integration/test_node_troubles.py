@@ -12,7 +12,7 @@ from prometheus_server import fetch
 from proxies import PlainClient
 
 pytestmark = pytest.mark.ours
-RULES = re.search(r"\| Sentinel to node \|.*?`(allchannels .*?)`", (ROOT / "docs/operating/sentinel.md").read_text())[1].replace("\\", "")
+RULES = re.search(r"\| Sentinel to node \|.*?`(allchannels .*?)`", (ROOT / "docs/reference/sentinel.md").read_text())[1].replace("\\", "")
 NODE = f'save ""\nappendonly yes\nrepl-diskless-sync-delay 0\nuser sentinel on >secret {RULES}\n'
 
 

@@ -8,7 +8,7 @@ import pytest
 import recommended
 from certificates import Certificates
 from client_load import PASSWORD
-from guides import blocks, follow, outside, section
+from guides import blocks, follow, only_block, outside, section
 from harness import poll
 from machine_network import Machines, start_holdfast
 from machines import available
@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.ours, pytest.mark.skipif(available() is not None, reas
 
 
 def test_a_new_group_on_three_hosts_can_fail_over():
-    (commands,) = (block.text for block in blocks("docs/operating/install.md") if block.place == "every host")
+    commands = only_block("docs/operating/classic.md", "Setting up").text
     with Machines("db1", "db2", "db3") as machines:
         for machine in machines:
             machine.run(commands.replace("10.0.0.1", machines[0].address))
@@ -132,8 +132,8 @@ def test_tuning_mends_what_check_system_finds():
         assert all(cores >> core & 1 for core in os.sched_getaffinity(0))
 
 
-def test_client_side_caching_is_watched_and_given_room():
+def test_client_side_caching_is_given_room():
     with Machines("db1") as (machine,):
         start_holdfast([machine])
         follow("docs/operating/client-side-caching.md", [machine])
-        assert "tracking-table-max-keys 2000000" in (machine.root / "etc/holdfast/6379.conf").read_text()
+        assert "2000000" in machine.run("redis-cli config get tracking-table-max-keys")

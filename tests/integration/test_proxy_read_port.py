@@ -313,7 +313,7 @@ def test_a_new_process_takes_over_the_readers(make_site, space, keeps_port):
 
 def test_tls_and_the_manuals_permissions(space, tmp_path):
     space.certificates = Certificates(tmp_path)
-    rules = re.search(r"Client to sentinel \| \| `(.*)`", (ROOT / "docs/operating/sentinel.md").read_text())[1].replace("\\", "")
+    rules = re.search(r"Client to sentinel \| \| `(.*)`", (ROOT / "docs/reference/sentinel.md").read_text())[1].replace("\\", "")
     group = Group(space, replicas=1, sentinels=1, down_after_ms=30_000, extra=f"user proxy on >pass {rules}\n")
     for node in group.nodes:
         node.cli(stdin="ACL SETUSER app on >secret ~* +@all\nACL SETUSER default off\n")

@@ -1,18 +1,18 @@
-"""docs/operating/strict-mode.md as typed, on a group that clients write to."""
+"""Enables strict mode in a classic group with the commands of docs/operating/classic.md."""
 
 import subprocess
 
 import pytest
 
-from guides import blocks
+from guides import only_block
 from harness import Group, Workspace, poll
 
 pytestmark = pytest.mark.ours
-PAGE = "docs/operating/strict-mode.md"
+PAGE = "docs/operating/classic.md"
 
 
 def test_a_running_group_is_switched_to_strict_mode():
-    ((_, place, typed),) = blocks(PAGE)
+    _, place, typed = only_block(PAGE, "Strict mode")
     assert place == "every host"
     with Workspace() as space:
         group = Group(space, node_conf='save ""\nrepl-diskless-sync-delay 0\nshutdown-timeout 0\n')

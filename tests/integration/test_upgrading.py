@@ -1,4 +1,4 @@
-"""Upgrades an earlier release's package and rolls it back, with the commands of docs/operating/maintenance.md, while clients write."""
+"""Upgrades an earlier release's package and rolls it back, with the commands of the manual, while clients write."""
 
 import contextlib
 import pathlib
@@ -10,7 +10,7 @@ import pytest
 import redis
 
 from client_load import PASSWORD, Load
-from guides import blocks, follow, section
+from guides import follow, only_block, section
 from harness import ROOT, poll, rewrites_done
 from machine_network import Machines
 from machines import Machine, available
@@ -25,9 +25,9 @@ pytestmark = [
     pytest.mark.skipif(available() is not None, reason=str(available())),
 ]
 
-PAGE = "docs/operating/maintenance.md"
-INSTALL, FAIL_OVER, SHOW_VERSION, PREPARE_ROLLBACK = sorted(section(PAGE, "Upgrade"))
-UPGRADE, DOWNGRADE = "apt-get install", re.search(r"`(apt-get install --allow-downgrades.*?)`", (ROOT / PAGE).read_text())[1]
+PAGE, MAINTENANCE = "docs/operating/classic.md", "docs/operating/maintenance.md"
+INSTALL, FAIL_OVER, SHOW_VERSION = sorted(section(PAGE, "Upgrade"))
+UPGRADE, DOWNGRADE = "apt-get install", re.search(r"`(apt-get install --allow-downgrades.*?)`", (ROOT / MAINTENANCE).read_text())[1]
 
 
 class Group:
@@ -36,7 +36,7 @@ class Group:
     def __init__(self, machines: list[Machine], joined: bool, strict: bool) -> None:
         self.members, self.applications, self.strict = machines[:3], machines[3:], strict
         names = " ".join(member.name for member in self.members)
-        (classic,) = (block.text for block in blocks("docs/operating/install.md") if block.place == "every host")
+        classic = only_block(PAGE, "Setting up").text
         *configure, start = classic.replace("10.0.0.1", machines[0].address).replace("123456", f"'{PASSWORD}'").splitlines()
         if joined:
             configure += ["sed -Ei '/^(replicaof|sentinel monitor) /d' 6379.conf 26379.conf",
@@ -194,7 +194,7 @@ def test_an_upgrade_and_its_rollback_lose_no_write(machines: list[Machine], old_
         add_and_compare_values("upgraded")
         if features == "new":
             try_new_features(group)
-            group.follow(PREPARE_ROLLBACK)
+            follow("docs/CHANGELOG.md", group.members, password=PASSWORD)
         else:
             group.operate()
         group.switch_to(old_package, DOWNGRADE)

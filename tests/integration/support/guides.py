@@ -33,6 +33,11 @@ def section(page, heading):
     return numbers
 
 
+def only_block(page: str, heading: str) -> Block:
+    (block,) = (block for block in blocks(page) if block.number in section(page, heading))
+    return block
+
+
 def outside(page, heading):
     """The numbers of all blocks that are not in this section."""
     return {block.number for block in blocks(page)} - section(page, heading)
@@ -55,7 +60,7 @@ def follow(page, machines, before=None, password=None, places=None, only=None, v
     """Types the page's blocks on the machines. `before`: what happens on the first before a block, by its number: commands, or
     a function that returns them. `places`: machines by other places that the page names. `only`: the numbers of the blocks to type.
     `values`: what the reader types in place of the page's examples. `after` is called with each machine that has run a block."""
-    assert not password or "`export REDISCLI_AUTH`" in (ROOT / page).read_text(), f"{page} does not say what to do with a password"
+    assert not password or "`export REDISCLI_AUTH" in (ROOT / page).read_text(), f"{page} does not say what to do with a password"
     login = f"export REDISCLI_AUTH={shlex.quote(password)}\n" if password else ""
     done = {}  # where each block has run
     for block in blocks(page):

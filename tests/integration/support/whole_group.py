@@ -30,7 +30,7 @@ FILLER_VALUE = random.Random(0).randbytes(8000)
 
 def documented_user(name: str, connection: str) -> str:
     """Returns the config line of a user with exactly the permissions that the manual lists for this kind of connection."""
-    row = re.search(rf"(?m)^\| {connection} \|[^|]*\|(.*)\|$", (ROOT / "docs/operating/sentinel.md").read_text())
+    row = re.search(rf"(?m)^\| {connection} \|[^|]*\|(.*)\|$", (ROOT / "docs/reference/sentinel.md").read_text())
     rules = " ".join(re.findall("`([^`]*)`", row[1])).replace("\\|", "|")
     return f"user {name} on >{name}-password {rules}\n"
 

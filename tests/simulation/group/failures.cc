@@ -99,7 +99,7 @@ void GroupWorld::cut_power() {
 
 // All hosts but one are rebuilt from their templates. That one may be down too, and return after them.
 void GroupWorld::rebuild_hosts() {
-  // Under `sentinel monitor`, rebuilt hosts in strict mode found a new group, as limitations.md says.
+  // Under `sentinel monitor`, rebuilt hosts in strict mode found a new group, as classic.md says.
   const bool returns_late = (shape_.joined || !shape_.strict) && chance(0.5);
   Hosts survivors = returns_late ? main_.nodes : replicas(), lost = all_hosts();
   std::erase_if(survivors, [this](size_t host) { return !sentinel_at(host).up; });
