@@ -14,7 +14,7 @@ holdfast_library(common/process DEPENDS common/base common/memory common/time co
 holdfast_library(common/config DEPENDS common/base common/fs common/log common/access LIBRARIES Boost::program_options)
 holdfast_library(common/hello DEPENDS common/base common/time)
 holdfast_library(common/link DEPENDS common/base common/time common/resp)
-holdfast_library(common/metrics DEPENDS common/base LIBRARIES prometheus-cpp::core)
+holdfast_library(common/metrics DEPENDS common/base common/time LIBRARIES prometheus-cpp::core)
 
 holdfast_unit(common_io ASIO)
 holdfast_library(common/net ASIO DEPENDS common/base common/time common/log common/resp LIBRARIES uring)
@@ -22,7 +22,7 @@ holdfast_library(common/trunk ASIO DEPENDS common/base common/log common/link co
 holdfast_library(common/tls ASIO DEPENDS common/base common/memory common/time common/log common/process common/config
                  common/net LIBRARIES OpenSSL::SSL)
 holdfast_library(common/http ASIO DEPENDS common/base common/memory common/time common/log common/process common/net
-                 LIBRARIES nlohmann_json::nlohmann_json)
+                 common/access LIBRARIES nlohmann_json::nlohmann_json OpenSSL::Crypto)
 set(page_assets ${CMAKE_CURRENT_BINARY_DIR}/page/assets.cc)
 add_custom_command(OUTPUT ${page_assets}
                    COMMAND ${CMAKE_COMMAND} -D FOLDER=${CMAKE_CURRENT_SOURCE_DIR}/page -D OUTPUT=${page_assets} -P

@@ -227,6 +227,7 @@ SentinelServer::Options server_options(const Configuration& configuration, const
       options.requirepass,   options.acl_pubsub_default_allchannels, static_cast<size_t>(options.acllog_max_len)};
   result.requirepass_file = options.requirepass_file;
   result.masterauth_file = options.masterauth_file;
+  result.http_password_file = options.http_password_file;
   result.renamed_commands = options.renamed_commands;
   result.links.source_address = options.bind_source_addr;
   result.links.keepalive_seconds = static_cast<int>(options.tcp_keepalive.count());

@@ -65,7 +65,8 @@ std::vector<LateMistake> check_listening(const ServerOptions& options, FileSyste
   }
   if (options.http_port != 0) {
     for (const std::string& address : http_binds) {
-      if (!parse_ip(address)) mistakes.push_back({{"http-bind"}, fmt::format("'{}' is not an IP address", address)});
+      if (parse_ip(address.substr(address.starts_with('-') ? 1 : 0))) continue;
+      mistakes.push_back({{"http-bind"}, fmt::format("'{}' is not an IP address", address)});
     }
   }
   if (!options.unixsocket.empty() && fs.list(options.unixsocket)) {

@@ -52,7 +52,8 @@ void add_password_warnings(LoadReport& report, const ServerOptions& options, con
     if (warning) report.warnings.push_back({.reason = *std::move(warning)});
   };
   add(overridden_password_warning(options, fs));
-  for (const char* name : {"requirepass-file", "masterauth-file", "sentinel-pass-file", "site-password-file"}) {
+  for (const char* name :
+       {"requirepass-file", "masterauth-file", "sentinel-pass-file", "site-password-file", "http-password-file"}) {
     const Option* option = registry.find(name);
     if (option == nullptr || option->is_default() || is_pipe(option->get())) continue;
     const std::string path = option->get();

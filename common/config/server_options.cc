@@ -39,6 +39,8 @@ void add_network_rows(Registry& r, ServerOptions& o) {
             "HTTP port for the live page, metrics and health checks; 0 disables it.");
   r.text("http-bind", o.http_bind, kOwn, "Address of the HTTP port.");
   r.boolean("http-tls", o.http_tls, kOwn, "Serve the HTTP port over TLS, using the tls-* options.");
+  r.text("http-password-file", o.http_password_file, kOwn | kImmutable,
+         "File with one or two passwords that HTTP requires, except for health checks. It is reread every second.");
 }
 
 void add_tls_rows(Registry& r, ServerOptions& o) {

@@ -68,6 +68,7 @@ struct ServerOptions {
   uint16_t http_port = 0;
   std::string http_bind = "127.0.0.1";
   bool http_tls = false;
+  std::string http_password_file;
 
   // TLS.
   uint16_t tls_port = 0;

@@ -95,6 +95,9 @@ void Connection::discard_input() {
 }
 
 void Connection::answer(beast::error_code error) {
+  const auto authorization = parser_->get()[bhttp::field::authorization];
+  authorization_.assign(authorization.begin(), authorization.end());
+  anonymous_ = !host_.admits(authorization_);
   if (error == bhttp::error::header_limit) {
     return respond(error_response(431, "request header too large"), false, false, false, false);
   }
@@ -105,7 +108,7 @@ void Connection::answer(beast::error_code error) {
 
   const auto& message = parser_->get();
   version_ = message.version();
-  const bool keep_alive = message.keep_alive();
+  const bool keep_alive = message.keep_alive() && !anonymous_;
   const bhttp::verb method = message.method();
   const bool head = method == bhttp::verb::head, options = method == bhttp::verb::options;
   if (method != bhttp::verb::get && !head && !options) {
@@ -119,12 +122,12 @@ void Connection::answer(beast::error_code error) {
   if (const auto id = message.find("Last-Event-ID"); id != message.end()) {
     request->last_event_id.assign(id->value().data(), id->value().size());
   }
-  if (auto feed = host_.find_feed(*request)) {
+  if (auto feed = anonymous_ ? nullptr : host_.find_feed(*request)) {
     if (head || options) return respond({200, std::string(kEventStream), ""}, head, options, keep_alive, options);
     if (host_.takes_followers()) return follow(std::move(feed));
     return respond(error_response(503, "too many live pages are open"), false, false, keep_alive, false);
   }
-  respond(host_.answer(std::move(*request)), head, options, keep_alive, options);
+  respond(host_.answer(std::move(*request), anonymous_), head, options, keep_alive, options);
 }
 
 void Connection::follow(std::shared_ptr<Feed> feed) {
@@ -150,11 +153,15 @@ void Connection::send_event(std::string_view event) {
   if (output_.empty()) send(std::string(event));
 }
 
+void Connection::close_unless_admitted() {
+  if (!host_.admits(authorization_)) close();
+}
+
 void Connection::respond(Response response, bool head, bool no_body, bool keep_alive, bool allow) {
   bhttp::response<bhttp::empty_body> message;
   message.version(version_);
   message.result(response.status);
-  message.set(bhttp::field::server, "holdfast/" + std::string(holdfast_version()));
+  message.set(bhttp::field::server, anonymous_ ? "holdfast" : "holdfast/" + std::string(holdfast_version()));
   message.set(bhttp::field::content_type, response.content_type);
   message.set(bhttp::field::cache_control, "no-store");
   message.set("X-Content-Type-Options", "nosniff");

@@ -23,7 +23,8 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
  public:
   struct Host {
     ServerOptions options;
-    std::function<Response(Request)> answer;
+    std::function<bool(std::string_view authorization)> admits;
+    std::function<Response(Request, bool anonymous)> answer;
     std::function<std::shared_ptr<Feed>(const Request&)> find_feed;  // null: the path is no live page
     std::function<std::string()> beat;                               // the event that shows followers that we live
     std::function<bool()> takes_followers;                           // false: there are too many
@@ -43,6 +44,8 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   void send_changes();
   // Sends an event as it is, unless others are still on their way.
   void send_event(std::string_view event);
+  // Closes the connection if the password with which it opened the page is no longer valid.
+  void close_unless_admitted();
 
  private:
   void readable() override;
@@ -66,6 +69,8 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   std::optional<boost::beast::http::request_parser<boost::beast::http::empty_body>> parser_;
   bool begun_ = false;  // the first byte of a request has arrived
   bool keep_alive_ = false;
+  std::string authorization_;  // the header of the last request
+  bool anonymous_ = false;     // the server requires a password, and that request did not have it
   unsigned version_ = 11;
   std::shared_ptr<Feed> feed_;  // null: an ordinary connection
   uint64_t feed_version_ = 0;   // what the client has been sent of it

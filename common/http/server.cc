@@ -20,7 +20,9 @@
 #include <mutex>
 #include <thread>
 
+#include "common/access/password.h"
 #include "common/http/connection.h"
+#include "common/http/credentials.h"
 #include "common/log/log.h"
 #include "common/memory/usage.h"
 #include "common/net/encryption.h"
@@ -48,7 +50,7 @@ std::string page_name(const Request& request) {
 
 }  // namespace
 
-// The part that runs on the HTTP thread. Both threads access only the published snapshot. A mutex guards it instead of
+// The part that runs on the HTTP thread. Both threads access only the snapshot and the passwords. A mutex is used instead of
 // atomic<shared_ptr>, because the latter's spin lock in GCC 12 is invisible to ThreadSanitizer, and this path is not
 // hot.
 class Server::Core {
@@ -56,7 +58,8 @@ class Server::Core {
   explicit Core(ServerOptions options)
       : host_{
             .options = std::move(options),
-            .answer = [this](Request request) { return answer(std::move(request)); },
+            .admits = [this](std::string_view authorization) { return admits(authorization); },
+            .answer = [this](Request request, bool anonymous) { return answer(std::move(request), anonymous); },
             .find_feed = [this](const Request& request) { return find_feed(request); },
             .beat = [this] { return beat(); },
             .takes_followers = [this] { return followers().size() < host_.options.max_followers; },
@@ -122,6 +125,18 @@ class Server::Core {
     asio::post(io_, [old = std::move(snapshot)] {});
   }
 
+  void set_passwords(const std::vector<std::string>& passwords) {
+    std::vector<std::string> hashes;
+    std::ranges::transform(passwords, std::back_inserter(hashes), access::hash_of);
+    {
+      const std::lock_guard lock(mutex_);
+      password_hashes_.swap(hashes);
+    }
+    asio::post(io_, [this] {
+      for (const auto& follower : followers()) follower->close_unless_admitted();
+    });
+  }
+
   void stop() {
     asio::post(io_, [this] {
       for (auto& acceptor : acceptors_) acceptor->close();
@@ -179,12 +194,21 @@ class Server::Core {
     return {snapshot_, std::chrono::duration_cast<Millis>(clock_.now() - published_at_)};
   }
 
-  Response answer(Request request) {
+  bool admits(std::string_view authorization) {
+    std::unique_lock lock(mutex_);
+    const std::vector<std::string> hashes = password_hashes_;
+    lock.unlock();
+    if (hashes.empty()) return true;
+    const auto password = password_in(authorization);
+    return password && access::matches_any(hashes, *password);
+  }
+
+  Response answer(Request request, bool anonymous) {
     const auto [snapshot, age] = latest();
     if (!snapshot) return error_response(503, "starting");
     request.snapshot_age = age;
     if (host_.options.explain_silence) request.silence = host_.options.explain_silence();
-    return snapshot->answer(std::move(request));
+    return anonymous ? snapshot->answer_anonymous(std::move(request)) : snapshot->answer(std::move(request));
   }
 
   std::shared_ptr<Feed> find_feed(const Request& request) {
@@ -257,6 +281,7 @@ class Server::Core {
   std::mutex mutex_;
   std::shared_ptr<const Snapshot> snapshot_;
   Instant published_at_;
+  std::vector<std::string> password_hashes_;
 };
 
 Server::Server() = default;
@@ -279,6 +304,8 @@ Result<std::unique_ptr<Server>> Server::start(ServerOptions options) {
     }
   }
   if (server->endpoints_.empty()) return fail("Could not create HTTP listening socket: no usable http-bind address");
+  server->passwords_ = options.passwords;
+  core->set_passwords(options.passwords);
   if (auto running = core->run(); !running) return std::unexpected(std::move(running.error()));
   server->core_ = std::move(core);
   return server;
@@ -286,6 +313,12 @@ Result<std::unique_ptr<Server>> Server::start(ServerOptions options) {
 
 void Server::publish(std::shared_ptr<const Snapshot> snapshot) {
   if (core_) core_->publish(std::move(snapshot));
+}
+
+void Server::set_passwords(const std::vector<std::string>& passwords) {
+  if (!core_ || passwords == passwords_) return;
+  passwords_ = passwords;
+  core_->set_passwords(passwords);
 }
 
 std::vector<int> Server::listening_sockets() const { return core_ ? core_->listening_sockets() : std::vector<int>(); }

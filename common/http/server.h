@@ -9,7 +9,10 @@
 // one, so it holds back nobody and costs no more memory than one state. Every few seconds followers get an event
 // {"now": Unix time in ms, "silent_ms": time since the last publish}.
 //
-// Threads: one thread (the main loop's) calls start, publish, endpoints and stop; publish holds a lock only while it
+// If the server has passwords, a client that sends none of them is anonymous. It gets one short response
+// (Snapshot::answer_anonymous) and is disconnected, so it cannot occupy a connection by leaving responses unread.
+//
+// Threads: one thread (the main loop's) calls all methods; publish holds a lock only while it
 // swaps a pointer. Hostile clients are bounded: headers have a size limit, request bodies are refused, each step has a
 // deadline, and a new connection beyond max_connections replaces the one that has waited longest for a request. start
 // fails if an address is invalid or in use; an error on a connection ends only that connection.
@@ -38,6 +41,7 @@ struct ServerOptions {
   uint16_t port = 0;               // 0 = off: nothing listens and there is no thread
   bool ephemeral = false;          // listens on any free port and ignores `port` (for tests)
   net::Encryption* encryption = nullptr;  // null: connections are plain
+  std::vector<std::string> passwords{};   // empty: no password is required
   size_t max_connections = 64;
   size_t max_header_bytes = 8 * 1024;
   std::chrono::milliseconds request_timeout{5'000};  // for the whole of a request's header
@@ -58,6 +62,9 @@ class Server {
   Server& operator=(const Server&) = delete;
 
   void publish(std::shared_ptr<const Snapshot> snapshot);
+  // Replaces the passwords, and disconnects the live pages that were opened with one that is gone. It is cheap if they
+  // are the same.
+  void set_passwords(const std::vector<std::string>& passwords);
 
   // Returns the addresses that the server listens on, in the order of the binds; empty if it is off.
   const std::vector<Endpoint>& endpoints() const { return endpoints_; }
@@ -71,6 +78,7 @@ class Server {
   Server();
 
   std::vector<Endpoint> endpoints_;
+  std::vector<std::string> passwords_;
   std::shared_ptr<Core> core_;  // null when off or stopped
 };
 

@@ -84,6 +84,11 @@ void Snapshot::add_prefix(std::string prefix, Handler handler) {
   answers_.prefixes.insert_or_assign(std::move(prefix), std::move(handler));
 }
 
+void Snapshot::add_health_check(std::string path, Handler handler) {
+  auto& table = path.ends_with('/') ? health_checks_.prefixes : health_checks_.paths;
+  table.insert_or_assign(std::move(path), std::move(handler));
+}
+
 void Snapshot::add_live(std::string path, PartsHandler handler) {
   live_.paths.insert_or_assign(std::move(path), std::move(handler));
 }
@@ -105,8 +110,19 @@ const H* Snapshot::Table<H>::find(Request& request) const {
 }
 
 Response Snapshot::answer(Request request) const {
-  const Handler* handler = answers_.find(request);
+  const Handler* handler = health_checks_.find(request);
+  if (handler == nullptr) handler = answers_.find(request);
   return handler == nullptr ? error_response(404, "no such path: " + request.path) : (*handler)(request);
+}
+
+Response Snapshot::answer_anonymous(Request request) const {
+  if (const Handler* check = health_checks_.find(request)) {
+    const unsigned status = (*check)(request).status;
+    return {status, std::string(kJson), status == 200 ? "{\"status\":\"ok\"}\n" : "{\"status\":\"unavailable\"}\n"};
+  }
+  Response refusal = error_response(401, "the password from http-password-file is required, with any user name");
+  refusal.headers = {{"WWW-Authenticate", R"(Basic realm="Holdfast", charset="UTF-8")"}};
+  return refusal;
 }
 
 std::optional<std::vector<Part>> Snapshot::parts(Request request) const {

@@ -67,6 +67,8 @@ class Snapshot {
   // Adds a handler for every path below `prefix`, which ends with a slash ("/quorum/"). The handler finds the rest of
   // the path in Request::rest. The prefix alone is not found.
   void add_prefix(std::string prefix, Handler handler);
+  // Adds a path, or a prefix if it ends with a slash, whose status code needs no password.
+  void add_health_check(std::string path, Handler handler);
 
   // Adds a page that goes on: whoever asks for the path gets all its parts as server-sent events, and then each part that
   // has changed in a later Snapshot. The same request must give parts of the same names. Nothing: there is no such page.
@@ -76,6 +78,9 @@ class Snapshot {
 
   // Returns the response to a request; 404 if the path is unknown.
   Response answer(Request request) const;
+  // Returns the response for a client that has not sent the password: the verdict of a health check without its details,
+  // and otherwise 401.
+  Response answer_anonymous(Request request) const;
   // Returns the parts of a page that goes on; nothing if the path is none.
   std::optional<std::vector<Part>> parts(Request request) const;
 
@@ -86,7 +91,7 @@ class Snapshot {
     // Returns the handler for a request, and sets its `rest`; null: none.
     const H* find(Request& request) const;
   };
-  Table<Handler> answers_;
+  Table<Handler> answers_, health_checks_;
   Table<PartsHandler> live_;
 };
 

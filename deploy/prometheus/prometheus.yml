@@ -1,5 +1,7 @@
-# Scrapes a group of one primary, two replicas, three sentinels and a proxy, which serve HTTP themselves (http-port in their
-# config files). Check: promtool check config deploy/prometheus/prometheus.yml
+# Scrapes the recommended deployment. Replace the addresses with those of your members and application hosts, and copy the
+# password from /etc/holdfast/http-password into the file holdfast-http-password next to this one.
+#
+# To check this file: promtool check config prometheus.yml
 global:
   scrape_interval: 5s
   evaluation_interval: 5s
@@ -9,9 +11,12 @@ rule_files:
 
 scrape_configs:
   - job_name: holdfast
+    basic_auth: {username: prometheus, password_file: holdfast-http-password}
     static_configs:
-      - targets: ["127.0.0.1:9379", "127.0.0.1:9380", "127.0.0.1:9381", "127.0.0.1:9369", "127.0.0.1:9370", "127.0.0.1:9371"]
-  # Remove this job if you run no proxy, because HoldfastProcessDown would fire for it.
+      - targets: ["10.0.0.1:9379", "10.0.0.2:9379", "10.0.0.3:9379"]  # nodes
+      - targets: ["10.0.0.1:9369", "10.0.0.2:9369", "10.0.0.3:9369"]  # sentinels
+  # List every proxy. Remove this job if you run none, because HoldfastProcessDown would fire for it.
   - job_name: holdfast-proxy
+    basic_auth: {username: prometheus, password_file: holdfast-http-password}
     static_configs:
-      - targets: ["127.0.0.1:9359"]
+      - targets: ["10.0.0.4:9359"]

@@ -324,6 +324,7 @@ Result<> NodeServer::start_http() {
     options.binds.push_back(address);
   }
   options.port = options_.http_port;
+  options.passwords = http_password_file_.passwords();
   options.explain_silence = [this] { return pulses_.explain_silence(); };
   if (options_.http_tls) options.encryption = &tls_;
   auto started = http::Server::start(options);
@@ -353,6 +354,7 @@ std::vector<config::LateMistake> NodeServer::load_access() {
   requirepass_file_.load(options_.requirepass, mistakes);
   masterauth_file_.load(options_.replication.primary_password, mistakes);
   site_password_file_.load(options_.site.password, mistakes);
+  http_password_file_.load("", mistakes);
   if (mistakes.empty() && requirepass_file_.configured())
     server_.users.set_file_passwords(requirepass_file_.passwords());
   std::ranges::move(server::load_users(server_.users, options_.users.lines(), acl_file_, options_.requirepass),
@@ -367,11 +369,15 @@ std::vector<config::LateMistake> NodeServer::load_access() {
 
 // This is not part of tick(), which starts only after the dataset has been loaded.
 void NodeServer::watch_password_files() {
-  if (!requirepass_file_.configured() && !masterauth_file_.configured() && !site_password_file_.configured()) return;
+  if (!requirepass_file_.configured() && !masterauth_file_.configured() && !site_password_file_.configured() &&
+      !http_password_file_.configured()) {
+    return;
+  }
   password_timer_.start(Seconds(1), [this] {
     if (requirepass_file_.reread()) server_.users.set_file_passwords(requirepass_file_.passwords());
     masterauth_file_.reread();
     site_password_file_.reread();
+    if (http_password_file_.reread() && http_ != nullptr) http_->set_passwords(http_password_file_.passwords());
     watch_password_files();
   });
 }

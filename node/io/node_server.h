@@ -105,6 +105,7 @@ class NodeServer {
   tls::Service tls_;
   config::PasswordFile requirepass_file_{fs_, "requirepass", options_.requirepass_file};
   config::PasswordFile masterauth_file_{fs_, "masterauth", options_.masterauth_file};
+  config::PasswordFile http_password_file_{fs_, "http-password", options_.http_password_file};
   config::PasswordFile site_password_file_{fs_, "site-password", options_.site.password_file};
   net::Timer password_timer_{io_};
   ConfigDriver config_;

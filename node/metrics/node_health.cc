@@ -102,8 +102,9 @@ std::shared_ptr<http::Snapshot> node_snapshot(std::shared_ptr<const NodeFacts> f
       {"/health", HealthCheck::health},    {"/livez", HealthCheck::live},      {"/readyz", HealthCheck::ready},
       {"/startupz", HealthCheck::startup}, {"/joinedz", HealthCheck::joined}};
   for (const auto& [path, check] : kChecks) {
-    snapshot->add(std::string(path),
-                  [facts, check](const http::Request& request) { return node_health(check, facts->health, request); });
+    snapshot->add_health_check(std::string(path), [facts, check](const http::Request& request) {
+      return node_health(check, facts->health, request);
+    });
   }
   return snapshot;
 }

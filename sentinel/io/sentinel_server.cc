@@ -48,6 +48,7 @@ SentinelServer::SentinelServer(boost::asio::io_context& io, const Clock& clock, 
       options_(std::move(options)),
       requirepass_file_(fs, "requirepass", options_.requirepass_file),
       masterauth_file_(fs, "masterauth", options_.masterauth_file),
+      http_password_file_(fs, "http-password", options_.http_password_file),
       data_file_(fs, clock, options_.state_path + ".data"),
       core_({.state = options_.state,
              .data = data_file_.load(),
@@ -85,6 +86,7 @@ std::vector<config::LateMistake> SentinelServer::prepare() {
   auto mistakes = server::rename_commands(options_.renamed_commands, rename, access::is_absent);
   requirepass_file_.load(options_.users.password, mistakes);
   masterauth_file_.load("", mistakes);
+  http_password_file_.load("", mistakes);
   if (mistakes.empty() && requirepass_file_.configured())
     server_.users.set_file_passwords(requirepass_file_.passwords());
   std::ranges::move(load_users(), std::back_inserter(mistakes));
@@ -97,7 +99,9 @@ Result<> SentinelServer::start() {
     return prepared;
   }
   history_.restore(record_file_.load());
-  auto http = http::Server::start(options_.http);
+  http::ServerOptions http_settings = options_.http;
+  http_settings.passwords = http_password_file_.passwords();
+  auto http = http::Server::start(std::move(http_settings));
   if (!http) return fail("Failed listening on the HTTP port {}: {}", options_.http.port, http.error().text);
   http_ = std::move(*http);
   if (auto done = server_.listen_tcp(options_.bind, options_.port, options_.backlog); !done) {
@@ -356,6 +360,7 @@ void SentinelServer::arm_timer() {
 void SentinelServer::follow_passwords() {
   if (requirepass_file_.reread()) server_.users.set_file_passwords(requirepass_file_.passwords());
   masterauth_file_.reread();
+  if (http_password_file_.reread()) http_->set_passwords(http_password_file_.passwords());
   links_.retry_logins();
 }
 

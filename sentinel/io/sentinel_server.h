@@ -60,7 +60,7 @@ class SentinelServer final : public Host, private LinkListener {
     unsigned unix_socket_permissions = 0;
     server::ServerSettings clients;
     Users users;
-    std::string requirepass_file, masterauth_file;                      // "" = none
+    std::string requirepass_file, masterauth_file, http_password_file;  // "" = none
     std::vector<std::pair<std::string, std::string>> renamed_commands;  // from, to ("" = switched off)
     Links::Options links;
     net::Encryption* encryption = nullptr;                          // of the clients at tls_port
@@ -144,7 +144,7 @@ class SentinelServer final : public Host, private LinkListener {
   const Clock& clock_;
   StateStore& store_;
   const Options options_;
-  config::PasswordFile requirepass_file_, masterauth_file_;
+  config::PasswordFile requirepass_file_, masterauth_file_, http_password_file_;
   DataFile data_file_;
   Sentinel core_;
   Links links_;

@@ -98,12 +98,16 @@ std::shared_ptr<http::Snapshot> sentinel_snapshot(std::shared_ptr<const Sentinel
     const bool answers = request.snapshot_age <= kSilent;
     return http::Response{200, std::string(metrics::kContentType), sentinel_metrics(*facts, answers).text()};
   });
-  snapshot->add("/livez", [facts](const http::Request& request) { return live_response(*facts, request); });
-  snapshot->add("/readyz", [facts](const http::Request& request) { return ready_response(*facts, request); });
-  snapshot->add("/joinedz", [facts](const http::Request& request) { return joined_response(*facts, request); });
-  snapshot->add_prefix("/quorum/", [facts](const http::Request& request) { return quorum_response(*facts, request); });
-  snapshot->add_prefix("/primary/",
-                       [facts](const http::Request& request) { return primary_response(*facts, request); });
+  snapshot->add_health_check("/livez",
+                             [facts](const http::Request& request) { return live_response(*facts, request); });
+  snapshot->add_health_check("/readyz",
+                             [facts](const http::Request& request) { return ready_response(*facts, request); });
+  snapshot->add_health_check("/joinedz",
+                             [facts](const http::Request& request) { return joined_response(*facts, request); });
+  snapshot->add_health_check("/quorum/",
+                             [facts](const http::Request& request) { return quorum_response(*facts, request); });
+  snapshot->add_health_check("/primary/",
+                             [facts](const http::Request& request) { return primary_response(*facts, request); });
   add_api(*snapshot, facts);
   return snapshot;
 }

@@ -1,6 +1,7 @@
 #include "sentinel/metrics/sentinel_metrics.h"
 
 #include "common/base/version.h"
+#include "common/metrics/process_metrics.h"
 #include "common/metrics/redis_metrics.h"
 
 namespace holdfast::sentinel {
@@ -165,11 +166,7 @@ metrics::MetricSet sentinel_metrics(const SentinelFacts& facts, bool answers) {
   set.gauge("redis_sentinel_simulate_failure_flags", "Failures simulations", facts.simulate_failure_flags);
   for (const MonitoredPrimaryFacts& primary : facts.primaries) add_redis_primary(set, primary);
 
-  set.gauge("holdfast_build_info", "Component and version of this process, as labels; always 1.", 1,
-            {{"component", "sentinel"},
-             {"version", std::string(holdfast_version())},
-             {"commit", std::string(build_commit())},
-             {"redis_version", std::string(kRedisVersion)}});
+  metrics::add_build_info(set, "sentinel", kRedisVersion);
   for (const MonitoredPrimaryFacts& primary : facts.primaries) {
     add_instances(set, primary);
     const metrics::Labels name = {{"master_name", primary.name}};
@@ -200,13 +197,7 @@ metrics::MetricSet sentinel_metrics(const SentinelFacts& facts, bool answers) {
               static_cast<double>(facts.state_save_errors));
   set.histogram("holdfast_event_loop_stall_seconds", "Event loop iterations that took 1 ms or more.",
                 facts.event_loop_stall);
-  if (facts.certificate_validity) {
-    set.gauge("holdfast_tls_certificate_expiry_timestamp_seconds", "Earliest expiry of the TLS certificates.",
-              static_cast<double>(to_unix_ms(facts.certificate_validity->end)) / 1000);
-    set.gauge("holdfast_tls_certificate_start_timestamp_seconds",
-              "Start of validity of the TLS certificate that expires first.",
-              static_cast<double>(to_unix_ms(facts.certificate_validity->begin)) / 1000);
-  }
+  metrics::add_certificate(set, facts.certificate_validity);
   return set;
 }
 

@@ -9,12 +9,30 @@ namespace holdfast::sentinel::proxy {
 
 namespace {
 
-constexpr std::string_view kServerOptions[] = {
-    "bind",           "bind-source-addr", "protected-mode", "port",           "tcp-backlog",
-    "unixsocket",     "unixsocketperm",   "tcp-keepalive",  "http-port",      "http-bind",
-    "http-tls",       "daemonize",        "supervised",     "pidfile",        "dir",
-    "set-proc-title", "loglevel",         "logfile",        "syslog-enabled", "proc-title-template",
-    "syslog-ident",   "syslog-facility",  "maxclients"};
+constexpr std::string_view kServerOptions[] = {"bind",
+                                               "bind-source-addr",
+                                               "protected-mode",
+                                               "port",
+                                               "tcp-backlog",
+                                               "unixsocket",
+                                               "unixsocketperm",
+                                               "tcp-keepalive",
+                                               "http-port",
+                                               "http-bind",
+                                               "http-tls",
+                                               "daemonize",
+                                               "supervised",
+                                               "pidfile",
+                                               "dir",
+                                               "set-proc-title",
+                                               "loglevel",
+                                               "logfile",
+                                               "syslog-enabled",
+                                               "proc-title-template",
+                                               "syslog-ident",
+                                               "syslog-facility",
+                                               "maxclients",
+                                               "http-password-file"};
 
 bool applies(const config::Option& option) {
   const std::string& name = option.name();

@@ -1,5 +1,7 @@
 #include "sentinel/proxy/proxy_report.h"
 
+#include "common/base/version.h"
+#include "common/metrics/process_metrics.h"
 #include "common/page/frame.h"
 #include "common/page/words.h"
 
@@ -107,6 +109,8 @@ metrics::MetricSet proxy_metrics(const ProxyFacts& facts) {
       "Time until a client was resumed, from its oldest unanswered request, or from the loss of its link if it was idle or blocked. A new client counts if its first request waited 250 ms or more for a primary.",
       facts.pauses, group);
   add_read_metrics(set, facts.reads, facts.group);
+  metrics::add_build_info(set, "proxy", kRedisVersion);
+  metrics::add_certificate(set, facts.certificate_validity);
   return set;
 }
 
@@ -115,9 +119,10 @@ std::shared_ptr<const http::Snapshot> proxy_snapshot(std::shared_ptr<const Proxy
   snapshot->add("/metrics", [facts](const http::Request&) {
     return http::Response{200, std::string(metrics::kContentType), proxy_metrics(*facts).text()};
   });
-  snapshot->add("/livez",
-                [](const http::Request& request) { return health(request.snapshot_age > kHung ? kStalled : ""); });
-  snapshot->add("/readyz", [facts](const http::Request& request) { return health(why_not_ready(*facts, request)); });
+  snapshot->add_health_check(
+      "/livez", [](const http::Request& request) { return health(request.snapshot_age > kHung ? kStalled : ""); });
+  snapshot->add_health_check("/readyz",
+                             [facts](const http::Request& request) { return health(why_not_ready(*facts, request)); });
   snapshot->add("/", [facts](const http::Request&) { return page::document(proxy_page(*facts)); });
   snapshot->add_live("/live", [facts](const http::Request&) { return page::parts_of(proxy_page(*facts)); });
   page::add_assets(*snapshot);

@@ -12,6 +12,7 @@
 #include "common/http/snapshot.h"
 #include "common/metrics/metric_set.h"
 #include "common/time/clock.h"
+#include "common/time/wall_span.h"
 #include "sentinel/proxy/core/disconnect.h"
 #include "sentinel/proxy/read_report.h"
 
@@ -28,6 +29,7 @@ struct ProxyFacts {
   bool stopping = false;
   std::string problem;  // with the primary
   size_t sentinels_up = 0;
+  std::optional<WallSpan> certificate_validity;  // nothing without TLS
 
   size_t linked = 0, relayed = 0, held = 0;  // clients
   size_t trunks = 0;

@@ -26,7 +26,7 @@ def test_prometheus_accepts_its_files():
     for config in ("prometheus/prometheus.yml", "compose/prometheus.yml"):
         code, text = run("promtool", "check", "config", DEPLOY / config)
         assert code == 0, text
-    code, text = run("promtool", "test", "rules", DEPLOY / "prometheus/alerts_test.yml")
+    code, text = run("promtool", "test", "rules", *DEPLOY.glob("prometheus/*_test.yml"))
     assert code == 0 and "SUCCESS" in text, text
 
 
@@ -45,9 +45,9 @@ def test_the_guide_has_prometheus_scrape_often_enough():
 
 def test_prometheus_asks_the_ports_of_the_samples():
     targets = (DEPLOY / "prometheus/prometheus.yml").read_text()
-    for sample in ("node", "replica", "sentinel", "proxy"):
-        port = re.search(r"^http-port (\d+)", (ROOT / f"configs/{sample}.conf").read_text(), re.M)[1]
-        assert f'"127.0.0.1:{port}"' in targets
+    for sample, count in (("node", 3), ("sentinel", 3), ("proxy", 1)):
+        port = re.search(r"http-port (\d+)", (ROOT / f"configs/recommended/{sample}.conf").read_text())[1]
+        assert targets.count(f':{port}"') == count
 
 
 def test_the_sample_of_the_proxy_shows_every_option_with_its_default(tmp_path):

@@ -1,4 +1,4 @@
-// The proxy's password files: sentinel-pass-file and masterauth-file. Executor thread only.
+// The proxy's password files: sentinel-pass-file, masterauth-file and http-password-file. Executor thread only.
 #pragma once
 
 #include <vector>
@@ -24,12 +24,13 @@ class ProxyPasswords {
 
   access::Login login_to_sentinels() const;
   const KnownPasswords& of_clients() const { return of_clients_; }
+  const access::Passwords& for_http() const { return http_file_.passwords(); }
 
   void describe(Fields& field);  // see server_takeover.cc
 
  private:
   const ProxyOptions& options_;
-  config::PasswordFile sentinel_file_, masterauth_file_;
+  config::PasswordFile sentinel_file_, masterauth_file_, http_file_;
   KnownPasswords of_clients_;
 };
 

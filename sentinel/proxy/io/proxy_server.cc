@@ -53,6 +53,7 @@ ProxyServer::ProxyServer(boost::asio::io_context& io, const Clock& clock, const 
 Result<> ProxyServer::listen(net::InheritedSockets* inherited) {
   http::ServerOptions settings = http_options(options_, &tls_);
   settings.inherited = inherited;
+  settings.passwords = passwords_.for_http();
   auto http = http::Server::start(std::move(settings));
   if (!http) return fail("Failed listening on the HTTP port {}: {}", options_.http_port, http.error().text);
   http_ = std::move(*http);
@@ -468,7 +469,11 @@ void ProxyServer::sweep() {
   facts_.rejected_connections = listeners_.rejected_connections();
   facts_.stopping = draining_since_.has_value();
   facts_.sentinels_up = sentinels_.locator().sentinels_up();
-  if (options_.http_port != 0) http_->publish(proxy_snapshot(std::make_shared<const ProxyFacts>(facts_)));
+  if (options_.http_port != 0) {
+    facts_.certificate_validity = tls_.certificate_validity();
+    http_->set_passwords(passwords_.for_http());
+    http_->publish(proxy_snapshot(std::make_shared<const ProxyFacts>(facts_)));
+  }
   if (draining_since_) stop_if_drained();
   sweep_timer_.start(kSweepPeriod, [this] { sweep(); });
 }

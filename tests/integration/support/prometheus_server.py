@@ -26,12 +26,14 @@ def rules_in_a_hurry():
 
 
 class Prometheus:
-    def __init__(self, space, targets, rules=""):
+    def __init__(self, space, targets, rules="", text=""):
+        """`text` is a whole configuration, which replaces `targets`."""
         self.port = free_port()
         config = space.folder / "prometheus.yml"
-        (space.folder / "rules.yml").write_text(rules)
+        (space.folder / "alerts.yml").write_text(rules)
         config.write_text(
-            "global:\n  scrape_interval: 1s\n  scrape_timeout: 1s\n  evaluation_interval: 1s\nrule_files: [rules.yml]\n"
+            text or
+            "global:\n  scrape_interval: 1s\n  scrape_timeout: 1s\n  evaluation_interval: 1s\nrule_files: [alerts.yml]\n"
             f"scrape_configs:\n  - job_name: holdfast\n    static_configs:\n      - targets: {json.dumps(targets)}\n"
         )
         space.run(

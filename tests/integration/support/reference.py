@@ -148,10 +148,10 @@ def info_fields(theirs):
     return [(code(name),) for name in sorted(names) if not theirs.has_info_field(name)]
 
 
-def metrics(directory):
+def metrics(*directories: str) -> list[tuple[str, str, str, str]]:
     """Finds calls such as set.gauge("holdfast_name", "Help.", value, labels)."""
     rows = []
-    for text in sources(directory):
+    for text in sources(*directories):
         variables = dict(re.findall(r"Labels (\w+) = (.*?);", text, re.S))
         for kind, name, words, rest in re.findall(rf'\.(gauge|counter|histogram)\(\s*"(holdfast_\w+)",\s*{LITERALS}(.*?)\);', text, re.S):
             labels = re.findall(r'\{"(\w+)",', variables.get(rest.split(",")[-1].strip(), rest))
@@ -162,13 +162,14 @@ def metrics(directory):
 
 
 def proxy_metrics(space, sentinel):
-    """A proxy always exports all of its series, so they are read from a running one."""
+    """A proxy always exports all of its own series, so they are read from a running one."""
     proxy = start_proxy(space, SimpleNamespace(name="group", sentinels=[sentinel]), wait=False)
     with urllib.request.urlopen(f"http://127.0.0.1:{proxy.http_port}/metrics", timeout=20) as response:
         text = response.read().decode()
     families = re.findall(r"^# HELP (holdfast_\w+) (.*)\n# TYPE \1 (\w+)\n(.*)", text, re.M)
-    return sorted((code(name), kind, ", ".join(code(label) for label in re.findall(r'(\w+)="', sample) if label != "le"), words)
-                  for name, words, kind, sample in families)
+    own = [(code(name), kind, ", ".join(code(label) for label in re.findall(r'(\w+)="', sample) if label != "le"), words)
+           for name, words, kind, sample in families if name.startswith("holdfast_proxy_")]
+    return sorted(own + metrics("common/metrics"))
 
 
 def events():
@@ -187,8 +188,8 @@ def tables(space):
         **command_tables("node", node, theirs.node),
         **command_tables("sentinel", sentinel, theirs.sentinel),
         "info fields": info_fields(theirs),
-        "node metrics": metrics("node/metrics"),
-        "sentinel metrics": metrics("sentinel/metrics"),
+        "node metrics": metrics("node/metrics", "common/metrics"),
+        "sentinel metrics": metrics("sentinel/metrics", "common/metrics"),
         "proxy metrics": proxy_metrics(space, sentinel),
         "events": events(),
     }

@@ -342,6 +342,7 @@ TEST_F(LoaderTest, FindsWhatAServerCannotListenOn) {
   EXPECT_EQ(found("bind 999.1.1.1"), "bind: invalid bind address '999.1.1.1'");
   EXPECT_EQ(found("bind 127.0.0.1 -::1 * ::* db1.example.com -999.1.1.1"), "");
   EXPECT_EQ(found("http-port 7000\nhttp-bind localhost"), "http-bind: 'localhost' is not an IP address");
+  EXPECT_EQ(found("http-port 7000\nhttp-bind \"0.0.0.0 -::\""), "") << "IPv6 is optional";
   EXPECT_EQ(found("unixsocket /here"), "unixsocket: this is a directory");
   EXPECT_EQ(found("port 0"), "port: the server would listen nowhere");
   EXPECT_EQ(found("port 0\nunixsocket /here/socket"), "");

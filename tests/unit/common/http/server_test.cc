@@ -300,6 +300,83 @@ TEST(HttpServer, AFollowerThatReadsNothingHoldsUpNobodyAndIsDropped) {
   EXPECT_THAT(slow.read_all(), Not(HasSubstr("\"new\"")));
 }
 
+std::unique_ptr<Server> server_with_passwords(std::vector<std::string> passwords) {
+  ServerOptions options = loopback();
+  options.passwords = std::move(passwords);
+  auto server = Server::start(options).value();
+  auto snapshot = std::make_shared<Snapshot>();
+  snapshot->add("/metrics", Response{200, "text/plain", "secret"});
+  snapshot->add_live("/live", [](const Request&) { return std::vector<Part>{{"now", "secret"}}; });
+  snapshot->add_health_check("/readyz", [](const Request&) { return Response{200, "text/plain", "secret"}; });
+  snapshot->add_health_check("/quorum/", [](const Request&) { return Response{503, "text/plain", "secret"}; });
+  server->publish(snapshot);
+  return server;
+}
+
+std::string ask_with(const Server& server, const std::string& authorization, const std::string& target = "/metrics") {
+  Client client(server.endpoints().front());
+  client.send("GET " + target + " HTTP/1.0\r\nAuthorization: " + authorization + "\r\n\r\n");
+  return client.read_all();
+}
+
+TEST(HttpServer, AcceptsEitherPasswordAsBasicOrBearer) {
+  const auto server = server_with_passwords({"old", "n:w é"});
+  // ":old", "a:old", "ab:old" and "me:n:w é", which cover each length of the padding.
+  for (const char* value :
+       {"Basic Om9sZA==", "Basic YTpvbGQ=", "basic  YWI6b2xk", "Basic bWU6bjp3IMOp", "Bearer old", "BEARER n:w é"}) {
+    EXPECT_THAT(ask_with(*server, value), EndsWith("\r\n\r\nsecret")) << value;
+  }
+  // The Basic values are "old", "old:", ":ol" and malformed ones.
+  for (const char* value : {"", "old", "Bearer", "Bearer ol", "Bearer olds", "Bearer OLD", "Digest old", "Basic b2xk",
+                            "Basic b2xkOg==", "Basic Om9s", "Basic", "Basic ====", "Basic Om9sZA", "Basic *m9sZA=="}) {
+    EXPECT_THAT(ask_with(*server, value), StartsWith("HTTP/1.0 401 ")) << value;
+  }
+}
+
+TEST(HttpServer, AnAnonymousClientLearnsOnlyTheVerdictOfHealthChecks) {
+  const auto server = server_with_passwords({"old"});
+  for (const char* method : {"GET", "HEAD", "OPTIONS"}) {
+    for (const char* path : {"/metrics", "/live", "/unknown", "/readyz/../metrics", "/quorum/"}) {
+      const std::string refusal = ask(*server, method, path);
+      EXPECT_THAT(refusal, StartsWith("HTTP/1.1 401 ")) << method << path;
+      EXPECT_THAT(refusal, HasSubstr("\r\nWWW-Authenticate: Basic realm="));
+      EXPECT_THAT(refusal, HasSubstr("\r\nServer: holdfast\r\n"));
+    }
+    EXPECT_THAT(ask(*server, method, "/readyz"), StartsWith("HTTP/1.1 200 "));
+    EXPECT_THAT(ask(*server, method, "/quorum/shop"), StartsWith("HTTP/1.1 503 "));
+  }
+  EXPECT_THAT(ask(*server, "GET", "/readyz"), EndsWith("\r\n\r\n{\"status\":\"ok\"}\n"));
+  EXPECT_THAT(ask(*server, "GET", "/quorum/shop"), EndsWith("\r\n\r\n{\"status\":\"unavailable\"}\n"));
+  EXPECT_THAT(ask_with(*server, "Bearer old", "/quorum/shop"), EndsWith("\r\n\r\nsecret"));
+}
+
+TEST(HttpServer, EachRequestNeedsThePasswordAndAnAnonymousOneEndsTheConnection) {
+  const auto server = server_with_passwords({"old"});
+  Client client(server->endpoints().front());
+  client.send("GET /metrics HTTP/1.1\r\nAuthorization: Bearer old\r\n\r\n");
+  EXPECT_THAT(client.read_until("secret"), StartsWith("HTTP/1.1 200 "));
+  client.send("GET /metrics HTTP/1.1\r\n\r\n");
+  const std::string rest = client.read_all();
+  EXPECT_THAT(rest, StartsWith("HTTP/1.1 401 "));
+  EXPECT_THAT(rest, Not(HasSubstr("TIMEOUT")));
+}
+
+TEST(HttpServer, RemovingAPasswordEndsTheLivePagesThatUsedIt) {
+  ServerOptions options = loopback();
+  options.passwords = {"old", "new"};
+  const auto server = Server::start(options).value();
+  server->publish(live("a", "before"));
+  Client with_old(server->endpoints().front()), with_new(server->endpoints().front());
+  with_old.send("GET /live HTTP/1.1\r\nAuthorization: Bearer old\r\n\r\n");
+  with_new.send("GET /live HTTP/1.1\r\nAuthorization: Bearer new\r\n\r\n");
+  for (Client* client : {&with_old, &with_new}) EXPECT_THAT(client->read_until("before"), EndsWith("before"));
+  server->set_passwords({"new"});
+  EXPECT_THAT(with_old.read_all(), Not(HasSubstr("TIMEOUT")));
+  EXPECT_THAT(ask_with(*server, "Bearer old"), StartsWith("HTTP/1.0 401 "));
+  server->publish(live("a", "after"));
+  EXPECT_THAT(with_new.read_until("after"), EndsWith("after"));
+}
+
 TEST(HttpServer, PortZeroIsOff) {
   ServerOptions options;
   options.binds = {"127.0.0.1"};
