@@ -3,7 +3,7 @@
 # A dead process exports nothing, so some rules use the sentinels' view of it (holdfast_instance_up). The scrape job may have
 # any name. If it starts with "holdfast", targets are checked from the first scrape; otherwise once they have responded.
 #
-# To check this file: promtool check rules; promtool test rules alerts_test.yml
+# To check this file: promtool check rules; promtool test rules *_test.yml
 groups:
   - name: holdfast
     rules:
@@ -239,6 +239,40 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} will soon reject writes: {{ $value | humanizePercentage }} of maxmemory is used"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastmemorynearlyfull"
+
+      - alert: HoldfastMemoryPressure
+        expr: max without (level) (holdfast_memory_pressure{level=~"high|critical"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is close to the memory limit of its host or container, and slows or rejects writes"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastmemorypressure"
+
+      # A node has these series only after holdfast-backup has reported to it, and loses them when it restarts. So the rules
+      # look back for a week, and take the newest report of any node in a joined group.
+      - record: holdfast:backup_last_success_timestamp_seconds
+        expr: >
+          max by (master_name) (last_over_time(holdfast_backup_last_success_timestamp_seconds{master_name!=""}[7d]))
+          or max by (instance) (last_over_time(holdfast_backup_last_success_timestamp_seconds{master_name=""}[7d]))
+      - record: holdfast:backup_last_failure_timestamp_seconds
+        expr: >
+          max by (master_name) (last_over_time(holdfast_backup_last_failure_timestamp_seconds{master_name!=""}[7d]))
+          or max by (instance) (last_over_time(holdfast_backup_last_failure_timestamp_seconds{master_name=""}[7d]))
+
+      - alert: HoldfastBackupFailed
+        expr: holdfast:backup_last_failure_timestamp_seconds > holdfast:backup_last_success_timestamp_seconds
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of {{ or $labels.master_name $labels.instance }} has failed"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastbackupfailed"
+
+      # The limit allows for a daily schedule.
+      - alert: HoldfastBackupOverdue
+        expr: time() - (holdfast:backup_last_success_timestamp_seconds > 0) > 26 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "The newest backup of {{ or $labels.master_name $labels.instance }} is {{ $value | humanizeDuration }} old"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastbackupoverdue"
 
       - alert: HoldfastClientsNearlyFull
         expr: redis_connected_clients / redis_config_maxclients > 0.9

@@ -314,3 +314,45 @@ tests:
             exp_annotations:
               summary: "The site paris uses 60% of site-metadata-limit"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastsitemetadatahalffull"
+
+  # A proxy in a job of any name, and memory pressure that changes its level.
+  - interval: 5s
+    input_series:
+      - series: 'up{instance="p1", job="applications"}'
+        values: "1 1 1 0x20"
+      - series: 'holdfast_build_info{instance="p1", job="applications", component="proxy"}'
+        values: "1 1 1 stale"
+      - series: 'holdfast_tls_certificate_expiry_timestamp_seconds{instance="p2"}'
+        values: "86460x20"
+      - series: 'holdfast_tls_certificate_start_timestamp_seconds{instance="p2"}'
+        values: "-7689540x20"
+      - series: 'holdfast_memory_pressure{instance="n1", level="high"}'
+        values: "1x6 0x14"
+      - series: 'holdfast_memory_pressure{instance="n1", level="critical"}'
+        values: "0x6 1x14"
+      - series: 'holdfast_memory_pressure{instance="n2", level="moderate"}'
+        values: "1x20"
+      - series: 'holdfast_memory_pressure{instance="n3", level="high"}'
+        values: "0x10 1x10"
+    alert_rule_test:
+      - eval_time: 60s
+        alertname: HoldfastProcessDown
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: p1, job: applications}
+            exp_annotations:
+              summary: "p1 is not responding to scrapes"
+              runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastprocessdown"
+      - eval_time: 60s
+        alertname: HoldfastCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: p2}
+            exp_annotations:
+              summary: "p2 has a TLS certificate that expires in 1d 0h 0m 0s"
+              runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastcertificateexpires"
+      - eval_time: 70s
+        alertname: HoldfastMemoryPressure
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n1}
+            exp_annotations:
+              summary: "n1 is close to the memory limit of its host or container, and slows or rejects writes"
+              runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastmemorypressure"

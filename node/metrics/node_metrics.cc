@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/version.h"
+#include "common/metrics/process_metrics.h"
 #include "common/metrics/redis_metrics.h"
 #include "common/metrics/site_condition.h"
 
@@ -103,6 +104,16 @@ void add_kept_data(metrics::MetricSet& set, const metrics::InfoText& info) {
   set.counter("holdfast_kept_data_added_total", "Number of times the node has kept data since it started.", *added);
 }
 
+void add_backups(metrics::MetricSet& set, const NodeFacts& facts, const metrics::InfoText& info) {
+  const auto success = info.number("backup_last_success_ms"), failure = info.number("backup_last_failure_ms");
+  if (!success || !failure) return;
+  const metrics::Labels group = {{"master_name", facts.group}};
+  set.gauge("holdfast_backup_last_success_timestamp_seconds",
+            "When holdfast-backup last stored a backup of this node, or 0.", *success / 1000, group);
+  set.gauge("holdfast_backup_last_failure_timestamp_seconds",
+            "When holdfast-backup last reported a failure to this node, or 0.", *failure / 1000, group);
+}
+
 void add_memory_pressure(metrics::MetricSet& set, const metrics::InfoText& info) {
   const auto now = info.text("memory_pressure");
   if (now.empty()) return;
@@ -185,29 +196,20 @@ metrics::MetricSet node_metrics(const NodeFacts& facts, bool answers) {
   set.gauge("redis_config_io_threads", "config_io_threads metric", facts.io_threads);
   add_output_buffer_limits(set, facts.output_buffer_limits);
 
-  set.gauge("holdfast_build_info", "Component and version of this process, as labels; always 1.", 1,
-            {{"component", "node"},
-             {"version", std::string(holdfast_version())},
-             {"commit", std::string(build_commit())},
-             {"redis_version", std::string(reported_version())}});
+  metrics::add_build_info(set, "node", reported_version());
   set.histogram("holdfast_aof_fsync_duration_seconds", "Duration of each fsync of the AOF.", facts.aof_fsync);
   set.histogram("holdfast_event_loop_stall_seconds", "Event loop iterations that took 1 ms or more.",
                 facts.event_loop_stall);
   set.counter("holdfast_state_save_errors_total", "Failed RDB saves, AOF writes and config rewrites.",
               static_cast<double>(facts.state_save_errors));
-  if (facts.certificate_validity) {
-    set.gauge("holdfast_tls_certificate_expiry_timestamp_seconds", "Earliest expiry of the TLS certificates.",
-              static_cast<double>(to_unix_ms(facts.certificate_validity->end)) / 1000);
-    set.gauge("holdfast_tls_certificate_start_timestamp_seconds",
-              "Start of validity of the TLS certificate that expires first.",
-              static_cast<double>(to_unix_ms(facts.certificate_validity->begin)) / 1000);
-  }
+  metrics::add_certificate(set, facts.certificate_validity);
   const auto site = metrics::site_condition_of(info);
   if (site) add_site(set, *site);
   add_refusals(set, facts, site.has_value());
   add_write_waits(set, facts.health.waits);
   add_strict_mode(set, facts, info);
   add_kept_data(set, info);
+  add_backups(set, facts, info);
   add_memory_pressure(set, info);
   add_proxy_links(set, info);
   if (facts.cluster) add_cluster(set, *facts.cluster);

@@ -11,10 +11,13 @@ import redis
 from certificates import Certificates
 from faulty_disk import Disk
 from harness import ROOT, Group, Workspace, erase_boot_memory, free_port, poll
+from hosts import available
+from memory_limit import limited
 from prometheus_server import RULES, Prometheus, rules_in_a_hurry
 from proxies import PlainClient, start_proxy
 from settling import settled
 from sites import Sites
+from test_backup import back_up
 from test_newest_data import wait_seen
 from test_node_troubles import NODE, watch
 
@@ -218,6 +221,45 @@ def test_a_node_that_is_nearly_full(watched):
     watched.settle()
 
 
+@pytest.mark.jemalloc
+@pytest.mark.skipif(bool(available()), reason=available() or "")
+def test_a_node_that_is_close_to_the_limit_of_its_container(watched: Watched) -> None:
+    with Workspace() as space:
+        node = space.node("limited", 'save ""\nmaxmemory 75%\n', http=True, prefix=limited(space, 128))
+        prometheus = Prometheus(space, [watched.target(node)], rules_in_a_hurry())
+        node.cli("DEBUG", "POPULATE", "120000", "key", "1000")  # This ignores maxmemory.
+        poll(lambda: "HoldfastMemoryPressure" in prometheus.firing(), 40, "the memory is nearly used up", 0.2)
+        node.cli("FLUSHALL")
+        poll(lambda: not prometheus.firing(), 40, "no alert is left", 0.2)
+    watched.seen.add("HoldfastMemoryPressure")
+
+
+def test_backups_that_fail_or_stop(watched: Watched) -> None:
+    with Workspace() as space:
+        node, directory = space.node("node", 'save ""\nrepl-diskless-sync-delay 0\n', http=True), space.subfolder("backups")
+        prometheus = Prometheus(space, [watched.target(node)], rules_in_a_hurry().replace("26 * 3600", "2"))
+
+        def expect(*alerts: str) -> None:
+            poll(lambda: {name for name in prometheus.firing() if "Backup" in name} == set(alerts), 40, f"only {alerts} fire", 0.2)
+            watched.seen.update(alerts)
+
+        node.cli("ACL", "SETUSER", "default", "-sync")
+        assert back_up(node, directory).returncode != 0
+        expect("HoldfastBackupFailed")
+        node.cli("ACL", "SETUSER", "default", "+sync")
+        assert back_up(node, directory).returncode == 0
+        expect("HoldfastBackupOverdue")
+
+        node.stop()
+        node, http_port = space.node("node", "", "--http-port", node.http_port), node.http_port
+        node.http_port = http_port
+        poll(lambda: prometheus.query("up == 1 unless on (instance) holdfast_backup_last_success_timestamp_seconds"), 40,
+             "the restarted node is scraped", 0.2)
+        expect("HoldfastBackupOverdue")
+        node.cli("REPLCONF", "BACKUP", "NONE")
+        expect()
+
+
 def test_a_certificate_that_nobody_renewed(watched, tmp_path):
     files = Certificates(tmp_path)
     now = datetime.datetime.now(datetime.UTC)
@@ -366,6 +408,7 @@ def expressions(panels, annotations=()):
 
 def test_every_panel_of_the_dashboard_has_data(watched):
     watched.config(watched.replicas()[0], "appendonly", "yes")
+    assert back_up(watched.primary(), watched.space.subfolder("backups"), REDISCLI_AUTH=SECRET).returncode == 0
     asked = set(expressions(BOARD["panels"], BOARD["annotations"]["list"]))
     assert len(asked) > 30 and not [each for each in asked if "$" in each]
 

@@ -40,6 +40,7 @@ void FactsPublisher::publish(http::Server& http, bool started, bool stopping) {
   facts->health.not_joined = join_check_.update(facts->health, from_.node.clock().now());
   const std::string_view everything[] = {"everything"};
   facts->info = info_text(from_.node, everything);
+  facts->group = from_.options.replication.group_name;
   facts->databases = from_.node.keys().database_count();
   if (const ClusterControl* cluster = from_.node.cluster(); cluster != nullptr) {
     facts->info += cluster::info_text(cluster->cluster());

@@ -97,6 +97,7 @@ ProtocolReply RoleDriver::replconf(server::Session& session, std::span<const std
     peers_[session.id] = &session;
     return role_.greeted({session.id, sender_.address_of(session)}, argv[2]);
   }
+  if (argv.size() == 3 && iequals(argv[1], "backup")) return backups_.report(argv[2], to_unix_ms(clock_.wall_now()));
   const ProtocolReply reply = sender_.replconf(session, argv);
   role_.replconf_received();
   return reply;
@@ -159,7 +160,7 @@ std::optional<ReplicaFacts> RoleDriver::replica_facts() const {
 
 std::string RoleDriver::info() const {
   return replication_info(stream_, config_, replica_facts(), sender_.rows(), sender_.good(), role_.failover_state()) +
-         fmt::format("repl_required_modules:{}\r\n", sender_.required_modules()) + role_.info();
+         fmt::format("repl_required_modules:{}\r\n", sender_.required_modules()) + role_.info() + backups_.info();
 }
 
 ReplicationMemory RoleDriver::memory() const {

@@ -12,6 +12,7 @@
 #include "node/io/replication/replica_sender.h"
 #include "node/io/role/state_writer.h"
 #include "node/io/role/step_down_driver.h"
+#include "node/replication/backup_reports.h"
 #include "node/role/replication_info.h"
 #include "node/role/role_machine.h"
 
@@ -104,6 +105,7 @@ class RoleDriver final : public Replication, private RoleLinks {
   StepDownDriver step_down_;
   std::map<Timer, net::Timer> timers_;
   std::map<uint64_t, server::Session*> peers_;  // the clients that have sent PSYNC, an identity or a hello, by ID
+  BackupReports backups_;
 };
 
 }  // namespace holdfast::node

@@ -1,0 +1,31 @@
+// What holdfast-backup has reported to this node with REPLCONF BACKUP. Pure.
+//
+// Only that script knows whether a file was verified and stored. It reports with REPLCONF because every user who can
+// fetch an RDB file already has that command. The times are neither saved nor replicated: the alert rules remember them
+// across restarts, and combine those of a group's nodes.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "node/replication/replication.h"
+
+namespace holdfast::node {
+
+class BackupReports {
+ public:
+  // `result` is OK, FAILED, or NONE if backups are no longer expected.
+  ProtocolReply report(std::string_view result, int64_t now_unix_ms);
+  // Returns the lines for INFO, which has none before the first report.
+  std::string info() const;
+
+ private:
+  struct Times {
+    int64_t success_ms = 0, failure_ms = 0;  // 0: never
+  };
+  std::optional<Times> times_;
+};
+
+}  // namespace holdfast::node
