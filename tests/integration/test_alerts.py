@@ -225,9 +225,9 @@ def test_a_node_that_is_nearly_full(watched):
 @pytest.mark.skipif(bool(available()), reason=available() or "")
 def test_a_node_that_is_close_to_the_limit_of_its_container(watched: Watched) -> None:
     with Workspace() as space:
-        node = space.node("limited", 'save ""\nmaxmemory 75%\n', http=True, prefix=limited(space, 128))
+        node = space.node("limited", 'save ""\nenable-debug-command yes\nmaxmemory 75%\n', http=True, prefix=limited(space, 128))
         prometheus = Prometheus(space, [watched.target(node)], rules_in_a_hurry())
-        node.cli("DEBUG", "POPULATE", "120000", "key", "1000")  # This ignores maxmemory.
+        assert node.cli("DEBUG", "POPULATE", "120000", "key", "1000") == "OK\n"  # This ignores maxmemory.
         poll(lambda: "HoldfastMemoryPressure" in prometheus.firing(), 40, "the memory is nearly used up", 0.2)
         node.cli("FLUSHALL")
         poll(lambda: not prometheus.firing(), 40, "no alert is left", 0.2)
