@@ -70,6 +70,8 @@ def test_a_volume_snapshot_restores_the_recommended_group() -> None:
                 sentinel.sentinel_set("mymaster", "down-after-milliseconds", 10000)
         primary = recommended.wait_complete(members)
         login = f"export REDISCLI_AUTH='{PASSWORD}'; "
+        follow(page, [primary], only=section(page, "Scheduling backups"))  # The service needs no second copy of the password.
+        assert re.search(r"backup_last_success_ms:[1-9]", primary.run(login + "redis-cli info replication"))
         primary.run(login + """
             redis-cli -e set cart apples
             until grep -rq apples /var/lib/holdfast/6379/appendonlydir; do sleep 0.1; done
