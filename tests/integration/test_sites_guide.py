@@ -52,12 +52,13 @@ class Reader:
         self.replica = Shell(space, "replica", f"replicaof 127.0.0.1 {self.paris.port}\n")
         self.hosts = [self.replica, *self.primaries]
 
-    def follow(self, heading: str) -> None:
+    def follow(self, heading: str, rewrite: bool = True) -> None:
         places = {"every node": self.hosts, "every remaining node": self.hosts[:-1], "every other primary": self.primaries[1:]}
         places |= {f"{which} in {host.name.title()}": [host] for host in self.primaries for which in ("every node", "the primary")}
         places["every node in Paris"].append(self.replica)
         addresses = {f"{host.name}.example.com:6379": f"127.0.0.1:{host.port}" for host in self.primaries}
-        follow(PAGE, self.hosts, password=PASSWORD, places=places, only=section(PAGE, heading), values=addresses)
+        follow(PAGE, self.hosts, password=PASSWORD, places=places, only=section(PAGE, heading), values=addresses,
+               after=(lambda host: host("CONFIG", "REWRITE")) if rewrite else None)
 
     def wait_keys(self, *keys: str) -> None:
         poll(lambda: all(host("INFO", "sites")["site_links_up"] == 2 for host in self.primaries), 60, "all sites are linked")
@@ -92,7 +93,7 @@ def test_a_site_is_retired_and_rolled_back(reader: Reader, release: pathlib.Path
     reader.follow("Retire a site")
     assert reader.paris("GET", "last") == reader.virginia("GET", "last") == "1"
     reader.assert_rounds_advance()
-    reader.follow("Upgrade and roll back")
+    reader.follow("Upgrade and roll back", rewrite=False)  # These commands edit the file.
     reader.tokyo.node.stop()
     reader.tokyo.start(kind=f"{release}/holdfast-node")
     assert reader.tokyo("MGET", "old", "last") == ["1", "1"] and reader.tokyo("PFADD", "refused at a site", 1)
