@@ -33,9 +33,8 @@ x-node: &node
     HOLDFAST_MAXMEMORY: 25%  # The three nodes share one machine.
     HOLDFAST_REQUIREPASS_FILE: &none '""'
     HOLDFAST_MASTERAUTH_FILE: *none
+    HOLDFAST_HTTP_PASSWORD_FILE: *none
     HOLDFAST_PROTECTED_MODE: "no"
-    HOLDFAST_HTTP_PORT: "9379"
-    HOLDFAST_HTTP_BIND: 0.0.0.0
   networks: &member {holdfast: {aliases: [members]}}
   stop_grace_period: 1m  # for the handover and the last save
 
@@ -46,9 +45,9 @@ x-sentinel: &sentinel
     HOLDFAST_SENTINEL_GROUP_MEMBERS: members
     HOLDFAST_SENTINEL_REQUIREPASS_FILE: *none
     HOLDFAST_SENTINEL_MASTERAUTH_FILE: *none
+    HOLDFAST_SENTINEL_HTTP_PASSWORD_FILE: *none
     HOLDFAST_SENTINEL_PROTECTED_MODE: "no"
     HOLDFAST_SENTINEL_HTTP_PORT: "9500"
-    HOLDFAST_SENTINEL_HTTP_BIND: 0.0.0.0
   networks: *member
 
 services:
@@ -74,9 +73,8 @@ services:
         sentinel3 26379
       HOLDFAST_PROXY_SENTINEL_PASS_FILE: *none
       HOLDFAST_PROXY_MASTERAUTH_FILE: *none
+      HOLDFAST_PROXY_HTTP_PASSWORD_FILE: *none
       HOLDFAST_PROXY_BIND: 0.0.0.0
-      HOLDFAST_PROXY_HTTP_PORT: "9359"
-      HOLDFAST_PROXY_HTTP_BIND: 0.0.0.0
     networks: [holdfast]
     ports: ["127.0.0.1:6379:6379", "127.0.0.1:9359:9359"]
 

@@ -60,7 +60,7 @@ def test_the_install_guide_ends_with_a_crash_that_a_plain_client_does_not_notice
                 assert "NOAUTH" in application.run(f"redis-cli -h {member.name} -p {port} ping")
         assert "NOAUTH" in application.run("redis-cli ping")
         for machine in machines:
-            assert recommended.listening_ports(machine) == ({6379} if machine is application else {6379, 26379})
+            assert recommended.listening_ports(machine) == ({6379, 9359} if machine is application else {6379, 26379, 9379, 9369})
 
         with recommended.undisturbed_client(application):
             primary = recommended.wait_complete(members)

@@ -89,7 +89,7 @@ def test_killed_nodes_keep_their_votes_and_lose_nothing(space: Workspace, count:
 
 @pytest.mark.parametrize("count", [long(2), 3])
 def test_a_power_cut_loses_only_unsynced_writes_and_is_reported(space: Workspace, count: int) -> None:
-    with written_group(space, sentinel_conf="http-port 9369\n") as (group, writer):
+    with written_group(space) as (group, writer):
         survive(group, writer, random.Random(count), count, cuts_power=True)
         if count < 3:
             return  # A primary that survives may continue without an election.

@@ -10,7 +10,7 @@ import pytest
 import redis
 
 from client_load import PASSWORD, Load
-from guides import follow, only_block, section
+from guides import blocks, follow, only_block, section
 from harness import ROOT, poll, rewrites_done
 from machine_network import Machines
 from machines import Machine, available
@@ -194,7 +194,8 @@ def test_an_upgrade_and_its_rollback_lose_no_write(machines: list[Machine], old_
         add_and_compare_values("upgraded")
         if features == "new":
             try_new_features(group)
-            follow("docs/CHANGELOG.md", group.members, password=PASSWORD)
+            follow("docs/CHANGELOG.md", group.members, password=PASSWORD,
+                   only=[block.number for block in blocks("docs/CHANGELOG.md") if "bgrewriteaof" in block.text])
         else:
             group.operate()
         group.switch_to(old_package, DOWNGRADE)

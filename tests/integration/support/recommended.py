@@ -16,6 +16,7 @@ PAGE = "docs/operating/install.md"
 START_MEMBER, START_PROXY, SHOW_STATUS, KILL_NODE = (
     block.text for block in blocks(PAGE) if block.number in section(PAGE, "A group on three hosts")
 )
+HTTP_PASSWORD = "abcdef"  # the guide's example
 
 
 def run_step(machine: Machine, commands: str, members: list[Machine], check: bool = True) -> str:

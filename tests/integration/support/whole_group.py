@@ -48,7 +48,7 @@ class Access:
         self.directory = space.subfolder("secrets")
         self.certificates = Certificates(self.directory)
         (self.directory / "default").write_text(f"{PASSWORD}\n")
-        for user in ("replica", "sentinel", "proxy"):
+        for user in ("replica", "sentinel", "proxy", "http"):
             (self.directory / user).write_text(f"{user}-password\n")
         authority, certificate, key = self.certificates.client_files()
         self.tls = ssl.create_default_context(cafile=authority)
@@ -59,7 +59,7 @@ class Access:
         files, lines = self.directory, self.certificates.conf()
         if role == "proxy":
             return f"{lines}masterauth-file {files}/default\nsentinel-user proxy\nsentinel-pass-file {files}/proxy\n"
-        lines += f"port 0\ntls-port {PORTS[role]}\nrequirepass-file {files}/default\n"
+        lines += f"port 0\ntls-port {PORTS[role]}\nrequirepass-file {files}/default\nhttp-password-file {files}/http\n"
         if role == "node":
             return (f"{lines}masteruser replica\nmasterauth-file {files}/replica\n"
                     "user application on >application-password ~* +@read +@write\n"
@@ -90,7 +90,7 @@ class SecuredInstance(Instance):
         mark = "# newer: "
         text = self.conf.read_text().replace(mark, "")
         if self.programs == PREVIOUS:
-            text = re.sub(rf"(?m)^(?=({'|'.join(samples.NEWER_OPTIONS)}) )", mark, text)
+            text = re.sub(rf"(?m)^(?=({'|'.join([*samples.NEWER_OPTIONS, *samples.NO_HTTP])}) )", mark, text)
         self.conf.write_text(text)
         super().start(*options)
 
