@@ -10,10 +10,9 @@ from test_chart import RECOMMENDED, containers_of, render
 pytestmark = pytest.mark.ours
 PREFIXES = {"node": "HOLDFAST_", "sentinel": "HOLDFAST_SENTINEL_", "proxy": "HOLDFAST_PROXY_"}
 # The chart must set these directives too, but with its own paths or addresses.
-LOCATIONS = {"dir", "state-dir", "requirepass-file", "masterauth-file", "sentinel-pass-file", "http-password-file", "group-members",
-             "proxy-sentinel"}
+LOCATIONS = {"state-dir", "requirepass-file", "masterauth-file", "sentinel-pass-file", "http-password-file", "group-members", "proxy-sentinel"}
 DIFFERENCES = {
-    "http-bind": "Probes and scrapes come from outside the pod.",
+    "http-bind": "Every pod has an IPv4 address, and images up to 0.5.0 refuse the sample's optional IPv6 address.",
     "proxy bind": "The proxies serve other pods, not an application on their own host.",
     "node repl-diskless-sync-max-replicas": "With repl-diskless-sync-delay 0, the chart's nodes never wait for a second replica.",
 }
@@ -39,4 +38,4 @@ def test_the_recommended_release_has_every_directive_of_the_samples(program: str
     assert "port" in sample
     differing = {name for name in sample if name not in chart or (name not in LOCATIONS and chart[name] != sample[name])}
     explained = {name for name in sample if {name, f"{program} {name}"} & DIFFERENCES.keys()}
-    assert not differing - explained, "set these in the chart as in the sample, or explain the difference"
+    assert differing == explained, "make the chart agree with the sample, or update DIFFERENCES"
