@@ -76,7 +76,7 @@ def test_a_sentinel_reports_that_only_the_nodes_variable_is_set(space: Workspace
 
 @pytest.mark.parametrize("role, option", [
     ("node", "requirepass-file"), ("node", "masterauth-file"), ("sentinel", "requirepass-file"), ("sentinel", "masterauth-file"),
-    ("proxy", "sentinel-pass-file"), ("proxy", "masterauth-file"),
+    ("proxy", "sentinel-pass-file"), ("proxy", "masterauth-file"), ("proxy", "http-password-file"),
 ])
 def test_a_comment_in_a_password_file_is_reported(space: Workspace, role: str, option: str) -> None:
     argv, path = command(space, role, f"{option} secret"), space.subfolder("data") / "secret"

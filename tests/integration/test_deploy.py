@@ -46,7 +46,7 @@ def test_the_guide_has_prometheus_scrape_often_enough():
 def test_prometheus_asks_the_ports_of_the_samples():
     targets = (DEPLOY / "prometheus/prometheus.yml").read_text()
     for sample, count in (("node", 3), ("sentinel", 3), ("proxy", 1)):
-        port = re.search(r"http-port (\d+)", (ROOT / f"configs/recommended/{sample}.conf").read_text())[1]
+        port = re.search(r"^http-port (\d+)", (ROOT / f"configs/recommended/{sample}.conf").read_text(), re.M)[1]
         assert targets.count(f':{port}"') == count
 
 
