@@ -31,6 +31,8 @@ holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspa
 # proxy/ is pure: what a node remembers for the clients of proxies. links/, further down, serves them.
 holdfast_library(node/proxy DEPENDS common/base common/memory common/time common/quorum common/link node/keyspace
                  node/transactions)
+# settings/ is pure: the users and options that a primary replicates.
+holdfast_library(node/settings DEPENDS common/base common/time common/log common/access common/hello common/link)
 # sites/ is pure: merging and membership for active-active replication. Its subdirectories connect it to the engine.
 holdfast_library(node/sites DEPENDS common/base common/time common/log common/link)
 
@@ -44,7 +46,8 @@ holdfast_library(node/formats/sites DEPENDS common/base node/types node/keyspace
                  node/formats/primitives)
 holdfast_library(node/formats/rdb DEPENDS common/base common/memory common/time common/fs common/log common/process
                  node/types node/keyspace node/collections node/formats/primitives node/formats/values
-                 node/formats/sites)
+                 node/formats/sites
+                 node/settings)
 holdfast_library(node/formats/aof DEPENDS common/base common/fs common/resp node/keyspace
                  node/formats/primitives node/formats/values node/formats/rdb node/formats/sites node/proxy)
 holdfast_library(node/formats DEPENDS node/formats/rdb node/formats/aof)
@@ -52,7 +55,8 @@ holdfast_library(node/snapshot DEPENDS common/base common/memory common/time com
                  node/types node/keyspace node/formats/primitives node/formats/values node/formats/rdb
                  node/formats/aof node/formats/sites node/proxy)
 holdfast_library(node/replication DEPENDS common/base common/memory common/time common/quorum common/fs common/log
-                 common/resp common/access common/hello node/types node/keyspace)
+                 common/resp common/access common/hello node/types node/keyspace
+                 node/proxy)
 holdfast_library(node/persistence DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/metrics node/keyspace node/formats/primitives node/formats/values
                  node/formats/rdb node/formats/aof node/snapshot node/replication common/quorum node/formats/sites)
@@ -82,7 +86,8 @@ holdfast_library(node/engine DEPENDS common/base common/memory common/time commo
                  common/access common/config common/hello common/session common/server common/handlers node/types
                  node/scripting/library node/scripting node/cluster/slots node/cluster/core node/cluster/routing
                  node/keyspace node/eviction node/collections node/formats/rdb node/replication node/role
-                 node/transactions node/tracking node/options node/json/path node/sites)
+                 node/transactions node/tracking node/options node/json/path node/sites
+                 node/settings)
 holdfast_library(node/sites/lists DEPENDS common/base node/keyspace node/collections node/proxy node/sites node/engine)
 holdfast_library(node/sites/store DEPENDS common/base common/memory common/time node/json node/keyspace
                  node/collections node/proxy node/types node/options node/tracking node/sites node/engine
@@ -104,7 +109,8 @@ foreach(family ${command_families})
                    common/session common/server common/handlers node/types node/scripting/library node/scripting
                    node/cluster/slots node/cluster/core node/cluster/routing node/keyspace node/collections node/formats/rdb
                    node/replication node/transactions node/tracking node/engine node/commands/support
-                   node/formats/values)
+                   node/formats/values
+                 node/settings common/access)
 endforeach()
 holdfast_library(node/commands/json DEPENDS common/base common/resp common/command common/handlers node/types node/json
                  node/json/path node/collections node/engine node/commands/support)
@@ -129,7 +135,8 @@ holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/t
                  common/net common/resp
                  common/config common/hello common/tls common/http node/cluster/core node/snapshot node/replication
                  node/role node/metrics node/page node/options node/engine node/commands/server node/io/background
-                 node/io/persistence node/io/replication node/io/role node/scripting/lua common/quorum common/server)
+                 node/io/persistence node/io/replication node/io/role node/scripting/lua common/quorum common/server
+                 common/access common/handlers node/proxy node/settings)
 holdfast_library(node/io/cluster ASIO DEPENDS common/base common/time common/fs common/log common/resp common/process
                  common/config common/net common/server node/cluster/slots node/cluster/wire node/cluster/core
                  common/memory node/cluster/routing node/cluster/role node/tracking node/options node/engine node/io/role

@@ -3,6 +3,7 @@
 #include <openssl/evp.h>
 
 #include <algorithm>
+#include <charconv>
 
 #include "common/base/assert.h"
 
@@ -19,6 +20,13 @@ std::string hash_of(std::string_view password) {
     text += kDigits[digest[i] & 15];
   }
   return text;
+}
+
+uint32_t tag_of(std::string_view hash) {
+  const std::string_view digits = hash.substr(0, 2 * sizeof(uint32_t));
+  uint32_t tag = 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), tag, 16);
+  return tag;
 }
 
 bool is_hash(std::string_view text) {

@@ -20,16 +20,6 @@ bool bad_name(std::string_view name) {
   return name.empty() || name.find_first_of(" \t\r\n\v\f\0"sv) != std::string_view::npos;
 }
 
-std::vector<std::string_view> words_of(std::string_view line) {
-  std::vector<std::string_view> words;
-  for (const std::string_view part : split(line, ' ')) {
-    for (const std::string_view word : split(part, '\t')) {
-      if (!word.empty()) words.push_back(word);
-    }
-  }
-  return words;
-}
-
 std::vector<std::string_view> views(std::span<const std::string> words) { return {words.begin(), words.end()}; }
 
 // Applies a line of a conf file to `user`. The error is the text for the log.
@@ -63,6 +53,16 @@ std::string apply_file_line(std::span<const std::string_view> rules, User& user,
 }
 
 }  // namespace
+
+std::vector<std::string_view> words_of_file_line(std::string_view line) {
+  std::vector<std::string_view> words;
+  for (const std::string_view part : split(trim(line), ' ')) {
+    for (const std::string_view word : split(part, '\t')) {
+      if (!word.empty()) words.push_back(word);
+    }
+  }
+  return words;
+}
 
 Users::Users() : default_(std::make_shared<User>(User::open(std::string(kDefaultUser), nullptr))) {
   users_.emplace(kDefaultUser, default_);
@@ -112,31 +112,49 @@ std::shared_ptr<User> Users::authenticate(std::string_view name, std::string_vie
   return accepted && user->on() ? user : nullptr;
 }
 
-Result<> Users::set(std::string_view name, std::span<const std::string_view> rules) {
-  if (bad_name(name)) return fail("ERR Usernames can't contain spaces or null characters");
+Result<User> Users::with_rules(User user, std::span<const std::string_view> rules) const {
+  if (bad_name(user.name())) return fail("ERR Usernames can't contain spaces or null characters");
   const auto joined = join_selectors(rules);
   if (!joined) return fail("ERR Unmatched parenthesis in acl selector starting at '{}'.", joined.error().text);
-  const auto existing = find(name);
-  User changed = existing == nullptr ? fresh(name) : *existing;
-  changed.set_channels_by_default(all_channels_);
+  user.set_channels_by_default(all_channels_);
   for (const std::string& rule : *joined) {
-    if (auto done = changed.apply(rule); !done) {
+    if (auto done = user.apply(rule); !done) {
       return fail("ERR Error in ACL SETUSER modifier '{}': {}", rule, done.error().text);
     }
   }
-  if (existing == default_ && has_file_passwords() && (changed.nopass() || !changed.passwords().empty())) {
+  if (user.name() == kDefaultUser && has_file_passwords() && (user.nopass() || !user.passwords().empty())) {
     return fail("ERR {}", kPasswordsAreInFile);
   }
-  if (existing != default_) {
-    if (existing != nullptr) others_digest_.remove(*existing);
-    others_digest_.add(changed);
+  return user;
+}
+
+Result<User> Users::new_user(std::string_view name, std::span<const std::string_view> rules) const {
+  return with_rules(fresh(name), rules);
+}
+
+Result<User> Users::changed_user(std::string_view name, std::span<const std::string_view> rules) const {
+  const auto existing = find(name);
+  return with_rules(existing == nullptr ? fresh(name) : *existing, rules);
+}
+
+void Users::put(User user) {
+  std::shared_ptr<User>& place = users_[user.name()];
+  if (place != default_) {
+    if (place != nullptr) others_digest_.remove(*place);
+    others_digest_.add(user);
   }
-  if (existing != nullptr) {
-    *existing = std::move(changed);
+  if (place != nullptr) {
+    *place = std::move(user);
   } else {
-    users_.emplace(name, std::make_shared<User>(std::move(changed)));
+    place = std::make_shared<User>(std::move(user));
   }
-  if (changed_) changed_(name);
+  if (changed_) changed_(place->name());
+}
+
+Result<> Users::set(std::string_view name, std::span<const std::string_view> rules) {
+  auto user = changed_user(name, rules);
+  if (!user) return std::unexpected(user.error());
+  put(*std::move(user));
   return {};
 }
 
@@ -174,13 +192,13 @@ bool Users::says_the_same(const Words& line) const {
          user.text() == present->text();
 }
 
-Result<> Users::load_text(std::string_view text, const std::string& path) {
+Result<> Users::load_text(std::string_view text, const std::string& path, const UserFilter& exempt) {
   std::map<std::string, User, std::less<>> loaded;
   std::string errors;
   int number = 0;
   for (const std::string_view line : split(text, '\n')) {
     ++number;
-    const auto words = words_of(trim(line));
+    const auto words = words_of_file_line(line);
     if (words.empty() || words[0].starts_with('#')) continue;
     const std::string where = fmt::format("{}:{}", path, number);
     if (words[0] != "user" || words.size() < 2) {
@@ -200,6 +218,12 @@ Result<> Users::load_text(std::string_view text, const std::string& path) {
   if (auto done = defer_to_file(default_user); !done) errors += fmt::format("{}: {}. ", path, done.error().text);
   if (!errors.empty()) {
     return fail("{}WARNING: ACL errors detected, no change to the previously active ACL rules was performed", errors);
+  }
+  if (exempt) {
+    std::erase_if(loaded, [&](const auto& one) { return exempt(one.first); });
+    for (const auto& [name, user] : users_) {
+      if (exempt(name)) loaded.emplace(name, *user);
+    }
   }
   std::erase_if(users_, [&](const auto& one) { return !loaded.contains(one.first); });
   others_digest_ = {};

@@ -21,6 +21,10 @@ inline constexpr std::string_view kDefaultUser = "default";
 
 using Words = std::vector<std::string>;  // a `user` line without the word "user"
 
+using UserFilter = std::function<bool(std::string_view name)>;
+
+std::vector<std::string_view> words_of_file_line(std::string_view line);  // of an ACL file
+
 class Users {
  public:
   using Table = std::map<std::string, std::shared_ptr<User>, std::less<>>;
@@ -48,11 +52,19 @@ class Users {
   std::shared_ptr<User> authenticate(std::string_view name, std::string_view password) const;
   // Returns whether clients need no AUTH.
   bool open_to_all() const { return default_->on() && default_->nopass(); }
+  // Sets a function that says whether a load is in progress that may still add or change users.
+  void expect_more(std::function<bool()> incomplete) { incomplete_ = std::move(incomplete); }
+  bool are_incomplete() const { return incomplete_ && incomplete_(); }
 
+  // Return the user that the rules make of a new one, or of the present one if there is one. They change nothing.
+  Result<User> new_user(std::string_view name, std::span<const std::string_view> rules) const;
+  Result<User> changed_user(std::string_view name, std::span<const std::string_view> rules) const;
+  // Adds the user, or replaces the one of that name, whose clients stay logged in.
+  void put(User user);
   // ACL SETUSER: applies all rules or none. The error is the reply to the client.
   Result<> set(std::string_view name, std::span<const std::string_view> rules);
   bool remove(std::string_view name);  // returns false for an unknown user and for the default user
-  // Sets a function that is called whenever one of these two has succeeded.
+  // Sets a function that is called whenever one of these three has succeeded.
   void on_change(std::function<void(std::string_view name)> changed) { changed_ = std::move(changed); }
 
   // Loads the `user` lines of a conf file (DeclaredUsers). The error is the text for the log.
@@ -61,7 +73,8 @@ class Users {
   bool says_the_same(const Words& line) const;
   // Replaces all users by those of an ACL file, or changes nothing if it has an error. The default user, and those that
   // stay as they are, keep their objects. Lines that begin with '#' are comments. `path` is used in error texts only.
-  Result<> load_text(std::string_view text, const std::string& path);
+  // The `exempt` users stay as they are, or absent.
+  Result<> load_text(std::string_view text, const std::string& path, const UserFilter& exempt = {});
   // Returns the rules about commands that this server lacks and later versions have, each once.
   std::set<std::string> later_rules() const;
   // Returns all users in the format of an ACL file.
@@ -71,6 +84,7 @@ class Users {
 
  private:
   User fresh(std::string_view name) const;
+  Result<User> with_rules(User user, std::span<const std::string_view> rules) const;
   // Removes nopass from a user whose passwords come from the file. Fails if its rules have passwords.
   Result<> defer_to_file(User& user) const;
 
@@ -81,6 +95,7 @@ class Users {
   UsersDigest others_digest_;  // of all users but the default one
   std::vector<std::string> file_hashes_;
   std::function<void(std::string_view)> changed_;
+  std::function<bool()> incomplete_;
 };
 
 }  // namespace holdfast::access

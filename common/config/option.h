@@ -36,6 +36,7 @@ enum Flags : uint32_t {
   kShownIfSet = 16384,        // CONFIG GET shows it once it has a value
   kSafeguard = 32768,         // CONFIG SET refuses a value with a caveat, because its client would not see the warning
   kOmittedAtDefault = 65536,  // REWRITE removes its line once it is reset, so that earlier releases can read the file
+  kGroupWide = 131072,        // with replicate-settings, a primary replicates CONFIG SET of it
   kDirectory = 1024,          // must name an existing folder when it is loaded
 };
 constexpr Flags operator|(Flags a, Flags b) {

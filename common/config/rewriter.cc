@@ -148,12 +148,12 @@ std::string rewrite_text(std::string_view original, const KeyOf& key_of, std::sp
 }
 
 Result<std::string> rewrite_config(const Sources& sources, const Registry& registry, FileSystem& fs, RewriteScope scope,
-                                   const UserLines& users, const Subjects& edited) {
+                                   const UserLines& users, const Subjects& edited, const IsExempt& exempt) {
   const auto is_saved = [&](const std::string& subject) {
     // The next start would refuse `replicaof` in cluster mode, and `user` lines beside an ACL file.
     if (subject == kRoleOption) return !edited.contains("cluster-enabled");
     if (subject.starts_with(user_key("")) && edited.contains("aclfile")) return false;
-    return !edited.contains(subject);
+    return !edited.contains(subject) && !(exempt && exempt(subject));
   };
   const std::vector<Directive> directives = read_directives(sources, registry, fs, Marks::ignore).directives;
   AllMentions before = mentions_in(directives, registry, sources.folder, fs);
@@ -203,7 +203,7 @@ Result<> write_config_file(FileSystem& fs, const std::string& path, std::string_
 }
 
 Result<> rewrite_config_file(FileSystem& fs, const std::string& path, const Registry& registry, Sources others,
-                             RewriteScope scope, const UserLines& users, EditTracker* tracker) {
+                             RewriteScope scope, const UserLines& users, EditTracker* tracker, const IsExempt& exempt) {
   if (path.empty()) return fail("ERR The server is running without a config file");
   auto original = read_text_file(fs, path);
   if (!original && original.error().code != ENOENT) return rewriting_failed(original.error());
@@ -211,7 +211,7 @@ Result<> rewrite_config_file(FileSystem& fs, const std::string& path, const Regi
   Subjects edited;
   for (const auto& [subject, edit] : tracker != nullptr ? tracker->find(others.file) : Edits()) edited.insert(subject);
   const bool role_was_edited = edited.erase(std::string(kRoleOption)) > 0;
-  auto text = rewrite_config(others, registry, fs, scope, users, edited);
+  auto text = rewrite_config(others, registry, fs, scope, users, edited, exempt);
   if (!text) return std::unexpected(text.error());
   if (auto written = write_config_file(fs, path, *text); !written) return written;
   if (role_was_edited && *text != others.file) {

@@ -48,11 +48,14 @@ enum class RewriteScope : uint8_t { changed, all };
 // lines stay.
 using UserLines = std::function<std::vector<OwnedLine>(std::span<const Directive> elsewhere)>;
 
+// Returns whether the lines of a subject (edits.h) must stay as they are, whatever its present value.
+using IsExempt = std::function<bool(const std::string& subject)>;
+
 // Returns the new text of a config file for the registry's present values; `sources` are those of the next start. The
-// lines of the `edited` subjects stay as they are. Fails if the others would not read back as the present values.
+// lines of the `edited` and `exempt` subjects stay as they are. Fails if the others would not read back as the present values.
 Result<std::string> rewrite_config(const Sources& sources, const Registry& registry, FileSystem& fs,
                                    RewriteScope scope = RewriteScope::changed, const UserLines& users = {},
-                                   const Subjects& edited = {});
+                                   const Subjects& edited = {}, const IsExempt& exempt = {});
 
 // Replaces the file durably (temporary file, sync, rename, sync of the folder). The error is the reply of CONFIG
 // REWRITE: "ERR Rewriting config file: Permission denied".
@@ -63,6 +66,6 @@ Result<> write_config_file(FileSystem& fs, const std::string& path, std::string_
 // that `tracker` finds are kept, except for those of `replicaof`.
 Result<> rewrite_config_file(FileSystem& fs, const std::string& path, const Registry& registry, Sources others = {},
                              RewriteScope scope = RewriteScope::changed, const UserLines& users = {},
-                             EditTracker* tracker = nullptr);
+                             EditTracker* tracker = nullptr, const IsExempt& exempt = {});
 
 }  // namespace holdfast::config

@@ -29,7 +29,7 @@ void add_network_rows(Registry& r, ServerOptions& o) {
   r.integer("tcp-backlog", o.tcp_backlog, 0, kIntMax, kImmutable, "Length of the queue of connections to accept.");
   r.text("unixsocket", o.unixsocket, kImmutable, "Path of a unix socket to listen on.");
   r.octal("unixsocketperm", o.unixsocketperm, 0777, kImmutable, "Permissions of the unix socket, in octal.");
-  r.integer("timeout", o.timeout, 0, kIntMax, kMutable,
+  r.integer("timeout", o.timeout, 0, kIntMax, kGroupWide,
             "Close clients that are idle for this many seconds; 0 means never.");
   r.integer("tcp-keepalive", o.tcp_keepalive, 0, kIntMax, kMutable,
             "Seconds between TCP keepalive probes; 0 disables them.");
@@ -166,24 +166,24 @@ void add_security_rows(Registry& r, ServerOptions& o) {
 }
 
 void add_client_rows(Registry& r, ServerOptions& o) {
-  r.integer("maxclients", o.maxclients, 1, std::numeric_limits<uint32_t>::max(), kMutable,
+  r.integer("maxclients", o.maxclients, 1, std::numeric_limits<uint32_t>::max(), kGroupWide,
             "Maximum number of connected clients.");
   r.custom<OutputBufferLimits>("client-output-buffer-limit", o.client_output_buffer_limit, output_limits_codec(),
-                               kMultiArgument,
+                               kMultiArgument | kGroupWide,
                                "Output buffer limits of a client: class, hard limit, soft limit, soft seconds.");
   r.memory("client-query-buffer-limit", o.client_query_buffer_limit, 1024 * 1024, kMemoryMax, kMutable,
            "Maximum size of a client's query buffer.");
   r.memory_or_percent(
-      "maxmemory-clients", o.maxmemory_clients, kMutable,
+      "maxmemory-clients", o.maxmemory_clients, kGroupWide,
       "Memory limit for all clients together, in bytes or as a percentage of maxmemory; 0 means no limit.");
-  r.memory("proto-max-bulk-len", o.proto_max_bulk_len, 1024 * 1024, kMemoryMax, kMutable,
+  r.memory("proto-max-bulk-len", o.proto_max_bulk_len, 1024 * 1024, kMemoryMax, kGroupWide,
            "Maximum length of a string in a request.");
   r.custom<int>("hz", o.hz, hz_codec(), kMutable, "How many times per second background tasks run, from 1 to 500.");
   r.boolean("dynamic-hz", o.dynamic_hz, kMutable, "Run background tasks more often when there are many clients.");
-  r.integer("slowlog-log-slower-than", o.slowlog_log_slower_than, -1, kLongMax, kMutable,
+  r.integer("slowlog-log-slower-than", o.slowlog_log_slower_than, -1, kLongMax, kGroupWide,
             "Microseconds above which SLOWLOG records a command; -1 disables this.")
       .later_name("commandlog-execution-slower-than");
-  r.integer("slowlog-max-len", o.slowlog_max_len, 0, kLongMax, kMutable, "Entries kept by SLOWLOG.")
+  r.integer("slowlog-max-len", o.slowlog_max_len, 0, kLongMax, kGroupWide, "Entries kept by SLOWLOG.")
       .later_name("commandlog-slow-execution-max-len");
   r.integer("latency-monitor-threshold", o.latency_monitor_threshold, 0, kLongMax, kMutable,
             "Milliseconds above which LATENCY records an event; 0 disables this.");

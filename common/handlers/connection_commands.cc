@@ -1,5 +1,6 @@
 #include "common/handlers/connection_commands.h"
 
+#include "common/access/password.h"
 #include "common/base/text.h"
 #include "common/base/version.h"
 #include "common/command/built_in_modules.h"
@@ -17,8 +18,14 @@ bool authenticate(CommandContext& context, std::string_view name, std::string_vi
   if (auto user = context.server.users.authenticate(name, password)) {
     context.session.user = std::move(user);
     context.session.authenticated = true;
+    if (name != access::kDefaultUser) context.session.password_tag = access::tag_of(access::hash_of(password));
     if (context.session.link != nullptr) context.session.link->logged_in(name, password);
     return true;
+  }
+  // Clients treat WRONGPASS as final.
+  if (name != access::kDefaultUser && context.server.users.are_incomplete()) {
+    context.reply.error("LOADING Redis is loading the dataset in memory");
+    return false;
   }
   log_failed_login(context.server, context.session, context.args[0], name);
   context.reply.error("WRONGPASS invalid username-password pair or user is disabled.");

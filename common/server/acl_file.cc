@@ -16,26 +16,34 @@ namespace holdfast::server {
 
 namespace {
 
-// Returns all users as an ACL file. Comments of `present` keep their places before the users that they describe.
-std::string with_comments_of(std::string_view present, const access::Users& users) {
+// Returns all users as an ACL file. Comments of `present` keep their places before the users that they describe, and so do
+// the lines of the `exempt` users.
+std::string with_comments_of(std::string_view present, const access::Users& users, const access::UserFilter& exempt) {
   std::string text;
   std::unordered_set<std::string_view> written;
-  bool comments = false;
+  bool keeps_lines = false;
+  const auto is_exempt = [&](std::string_view name) { return exempt && exempt(name); };
   const auto write = [&](const access::User& user) {
     if (written.insert(user.name()).second) text += fmt::format("user {}\n", user.text());
   };
   for (const std::string_view raw : split(present, '\n')) {
-    const std::string_view line = trim(raw);
-    if (line.starts_with('#')) {
-      comments = true;
-      text += fmt::format("{}\n", line);
-    } else if (line.starts_with("user ")) {
-      const std::string_view rest = trim(line.substr(5));
-      if (const auto user = users.find(rest.substr(0, rest.find_first_of(" \t")))) write(*user);
+    const std::string plain = config::with_plain_spaces(raw);
+    const std::vector<std::string_view> words = access::words_of_file_line(plain);
+    const bool declares = words.size() > 1 && words[0] == "user";
+    if (trim(raw).starts_with('#') || (declares && is_exempt(words[1]))) {
+      keeps_lines = true;
+      text += fmt::format("{}\n", trim(raw));
+    } else if (const auto user = declares ? users.find(words[1]) : nullptr) {
+      write(*user);
     }
   }
-  if (!comments) return users.text();
-  for (const auto& [name, user] : users.table()) write(*user);
+  if (!keeps_lines) {
+    text.clear();
+    written.clear();
+  }
+  for (const auto& [name, user] : users.table()) {
+    if (!is_exempt(name)) write(*user);
+  }
   return text;
 }
 
@@ -56,12 +64,12 @@ Result<> AclFile::load(access::Users& users) const {
     if (!std::ranges::any_of(split(line, ' '), is_unset)) continue;
     log::warning("WARNING: line {} of {}: a password looks like a placeholder that was never replaced", number, path_);
   }
-  return users.load_text(plain, path_);
+  return users.load_text(plain, path_, exempt_.from_loading);
 }
 
 Result<> AclFile::save(const access::Users& users) const {
   const std::string present = config::read_text_file(fs_, path_).value_or("");
-  return atomic_replace(fs_, path_, with_comments_of(present, users));
+  return atomic_replace(fs_, path_, with_comments_of(present, users, exempt_.from_saving));
 }
 
 namespace {

@@ -22,9 +22,16 @@ class AclFile {
   // Writes all users to the file and keeps its comments.
   Result<> save(const access::Users& users) const;
 
+  struct Exempt {
+    access::UserFilter from_loading;  // load() does not change these users
+    access::UserFilter from_saving;   // save() does not change their lines
+  };
+  void exempt(Exempt users) { exempt_ = std::move(users); }
+
  private:
   FileSystem& fs_;
   const std::string path_;
+  Exempt exempt_;
 };
 
 // Loads the users when a server starts, from its `user` lines or its ACL file, but not from both. `password` is

@@ -146,6 +146,7 @@ class Session {
   }
   std::string_view last_command;  // full name of the last command's row ("client|list"); empty before the first
   int db = 0;
+  uint32_t password_tag = 0;  // of the password with which a user other than the default one has logged in
   ClientType type = ClientType::normal;
   ReplyMode reply_mode = ReplyMode::on;
   bool authenticated = true;

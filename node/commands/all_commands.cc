@@ -48,6 +48,7 @@ void add_script_commands(CommandTable& table);
 void add_function_commands(CommandTable& table);
 void add_admin_commands(CommandTable& table);
 void add_config_commands(CommandTable& table);
+void add_settings_commands(CommandTable& table);
 void add_info_commands(CommandTable& table);
 void add_memory_commands(CommandTable& table);
 void add_latency_commands(CommandTable& table);
@@ -121,6 +122,7 @@ CommandTable all_commands() {
   add_function_commands(table);
   add_admin_commands(table);
   add_config_commands(table);
+  add_settings_commands(table);
   add_info_commands(table);
   add_memory_commands(table);
   add_latency_commands(table);

@@ -56,13 +56,6 @@ std::string memory_error(const Evictor& evictor) {
   return std::string(evictor.outcome() == Evictor::Outcome::no_headroom ? kNoHeadroom : kOutOfMemory);
 }
 
-// A sentinel names its connection before the first PING, unless it may not use CLIENT.
-bool is_sentinel(const server::Session& session) {
-  const ClientState* state = ClientState::if_any(session);
-  return (state != nullptr && state->sent_hello) ||
-         (session.name.starts_with("sentinel-") && session.name.ends_with("-cmd"));
-}
-
 // Returns why a request is refused for the sake of other sites or of the replicas.
 std::optional<std::string> refusal_for_replication(Node& node, const Request& request) {
   if (const SiteWrites* site = site_writes(node.site())) {

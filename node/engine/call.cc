@@ -42,6 +42,8 @@ void Call::notify(uint32_t event_class, std::string_view event, std::string_view
 }
 
 std::vector<std::string_view> Call::args_without_secrets() const {
+  // The argument of a primary's PING is a record, which may contain password hashes or the ID of a proxy link.
+  if (origin != Origin::client && args.size() == 2 && command.name == "ping") return {args[0], "(redacted)"};
   std::vector<std::string_view> shown(args.begin(), args.end());
   command::hide_secrets(command.spec->secrets, shown,
                         [this](std::string_view option) { return node.config_control().sensitive(option); });

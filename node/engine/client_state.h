@@ -33,16 +33,24 @@ class ClientState final : public server::SessionData {
   }
 
   Transaction transaction;
-  uint8_t asking = 0;                          // for how many commands, with the present one, ASKING holds
-  bool reads_replicas = false;                 // READONLY
-  bool sent_hello = false;                     // so it is a sentinel
-  int64_t written_offset = 0;                  // the replication offset after this client's last write: WAIT's target
-  AofOffset aof_offset{};                      // and that of the append-only file: WAITAOF's
+  uint8_t asking = 0;           // for how many commands, with the present one, ASKING holds
+  bool reads_replicas = false;  // READONLY
+  bool sent_hello = false;      // so it is a sentinel
+  bool changes_group = false;   // its waiting or queued command was a change of replicated settings when it arrived
+  int64_t written_offset = 0;   // the replication offset after this client's last write: WAIT's target
+  AofOffset aof_offset{};       // and that of the append-only file: WAITAOF's
   Acknowledgements::WaitToken wait_token = 0;  // while it waits for replicas
   enum class Wait : uint8_t { wait, waitaof, setslot };
   Wait waits_in = Wait::wait;  // the command that does
   struct InTimedWait;
   server::CountedState<InTimedWait> wait_ends;  // that wait has a timeout
 };
+
+// A sentinel names its connection before the first PING, unless it may not use CLIENT.
+inline bool is_sentinel(const server::Session& session) {
+  const ClientState* state = ClientState::if_any(session);
+  return (state != nullptr && state->sent_hello) ||
+         (session.name.starts_with("sentinel-") && session.name.ends_with("-cmd"));
+}
 
 }  // namespace holdfast::node

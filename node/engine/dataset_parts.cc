@@ -7,6 +7,7 @@
 #include "node/engine/libraries.h"
 #include "node/engine/link_control.h"
 #include "node/engine/node.h"
+#include "node/engine/settings_control.h"
 #include "node/engine/site_replay.h"
 
 namespace holdfast::node {
@@ -84,11 +85,21 @@ struct SiteStatePart final : DatasetPart {
   }
 };
 
+struct SettingsPart final : DatasetPart {
+  void save(Node& node, SavedParts& saved, SaveKind) const override {
+    if (const SettingsControl* control = node.settings()) saved.settings = settings::encode(control->machine().table());
+  }
+  void load(Node& node, const SavedParts& saved, LoadKind kind) const override {
+    const auto table = settings::parse_table(saved.settings);  // The file's reader has validated it.
+    if (table && node.settings() != nullptr) node.settings()->load(*table, kind == LoadKind::full_sync);
+  }
+};
+
 template <class Part>
 const Part kPart;
 constexpr auto kDatasetParts =
     std::to_array<const DatasetPart*>({&kPart<FunctionsPart>, &kPart<SlotRecordsPart>, &kPart<ReceiptsPart>,
-                                       &kPart<OpenSlotsPart>, &kPart<SiteStatePart>});
+                                       &kPart<OpenSlotsPart>, &kPart<SiteStatePart>, &kPart<SettingsPart>});
 
 }  // namespace
 

@@ -28,7 +28,7 @@ bool loads_site_state(LoadKind kind);
 // Call prepare_parts() before the first new key enters the node's keyspace, and load_parts() after a snapshot's last key.
 void prepare_parts(Node& node, LoadKind kind);
 void load_parts(Node& node, const SavedParts& saved, LoadKind kind);
-// Has the same effect as loading an empty RDB file.
+// Has the same effect as loading an empty RDB file. A running node keeps its replicated settings.
 void clear_parts(Node& node);
 
 }  // namespace holdfast::node

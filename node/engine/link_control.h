@@ -34,7 +34,6 @@ class LinkControl {
   virtual void published(Call& call, bool to_shard) = 0;
   // Reports a keyspace notification. `received`: it has reached a subscriber.
   virtual void notified(std::string_view channel, std::string_view text, bool received) = 0;
-  virtual void options_set(Call& call) = 0;  // after a successful CONFIG SET
   // Passes a script that a link uses on to the replicas, so that its client can go on calling it after a failover.
   virtual void share_script(Call& call, const scripting::Script& script) = 0;
   virtual void scripts_flushed(Call& call) = 0;

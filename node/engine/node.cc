@@ -30,6 +30,7 @@
 #include "node/engine/read_only_links.h"
 #include "node/engine/redirections.h"
 #include "node/engine/replay_errors.h"
+#include "node/engine/settings_control.h"
 #include "node/engine/site_control.h"
 #include "node/engine/site_replay.h"
 #include "node/engine/site_writes.h"
@@ -213,6 +214,16 @@ server::Outcome Node::dispatch(server::Session& session, std::span<const std::st
   return execute(request);
 }
 
+// Returns whether this primary replicates the request's change of users or options, which must then wait like a write.
+[[gnu::noinline]] bool Node::changes_group(const Request& request) {
+  if (settings_ == nullptr || is_replica() || !settings_->machine().enabled() ||
+      settings_->recorded_by(request.session, request.command.name, request.args).empty()) {
+    return false;
+  }
+  ClientState::of(request.session).changes_group = true;
+  return true;
+}
+
 uint64_t Node::flags_of(const Request& request) {
   const command::CommandSpec& spec = request.spec();
   uint64_t flags = spec.flags;
@@ -223,6 +234,7 @@ uint64_t Node::flags_of(const Request& request) {
     flags = ((flags | transaction.flags()) & ~kAllowing) | (flags & transaction.common_flags() & kAllowing);
   }
   if (site_writes(site_) != nullptr && is_debug_populate(request)) flags |= command::kWrite;
+  if (spec.has(command::kAdmin) && changes_group(request)) flags |= command::kMayReplicate;
   scripting::ScriptFlags declared;
   if (spec.has(command::kRunsScript)) declared = scripts().flags_of(request.args[1]);
   if (spec.has(command::kRunsFunction)) declared = libraries_->flags_of(request.args[1]);

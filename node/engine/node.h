@@ -60,6 +60,7 @@ class PulseControl;
 class ReadEscort;
 class Redirections;
 class RunningScript;
+class SettingsControl;
 class Statistics;
 class UnsyncedKeys;
 class CommitGate;
@@ -221,6 +222,8 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   // Returns null if the node accepts no pulse links, as in cluster mode.
   PulseControl* pulses() const { return pulses_; }
   void set_pulses(PulseControl& pulses) { pulses_ = &pulses; }
+  SettingsControl* settings() const { return settings_; }  // null in unit tests
+  void set_settings(SettingsControl& settings) { settings_ = &settings; }
   ReadEscort* read_escort() const { return read_escort_; }  // null in unit tests
   void set_read_escort(ReadEscort& escort) { read_escort_ = &escort; }
   SiteParts& site() { return site_; }
@@ -271,6 +274,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   // Returns Request::flags for a client's request: the row's, with those that a script or function declares, or with
   // those of the commands that EXEC will execute.
   uint64_t flags_of(const Request& request);
+  bool changes_group(const Request& request);
   // Rejects a request without a matching row.
   void reject_unknown(server::Session& session, std::span<const std::string_view> args, Origin origin);
   bool take_logged_error(std::string_view reply, std::span<const std::string_view> args);
@@ -309,6 +313,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   std::unique_ptr<CompactionState> compaction_;
   std::unique_ptr<CompressionCount> compression_;
   std::unique_ptr<DebugSwitches> debug_;
+  SettingsControl* settings_ = nullptr;
   std::optional<LoadingState> loading_;
   server::Session* primary_session_ = nullptr;
 };

@@ -181,6 +181,7 @@ Result<> NodeServer::run() {
   watch_password_files();
   server_.use_io_threads(options_.io_threads.count);
   register_changes();
+  settings_.start();
   if (auto possible = check_strict_mode(options_); !possible) {
     log::warning("Can't start: {}", possible.error().text);
     return possible;
@@ -268,6 +269,7 @@ Result<> NodeServer::serve() {
   persistence_.seal().adopt(persistence_.aof().file(), supersedes ? std::optional(branch) : std::nullopt);
   hold_former_primary();
   if (auto joined = join_cluster(); !joined) return joined;
+  settings_.dataset_loaded();
   log_ready();
   start_ticking();
   waits_.start();
@@ -520,6 +522,7 @@ void NodeServer::end_turn() {
   node_.end_turn();
   deputy_.end_turn();
   links_.end_turn();
+  settings_.end_turn();
   const Nanos site_time = sites_.end_turn();
   persistence_.flush_aof();
   replication_.end_turn(server_.turn_time() + site_time);
@@ -553,6 +556,7 @@ void NodeServer::tick() {
   if (const double share = node_.script_garbage_share(); share > 0) background_.want(script_garbage_, share);
   check_resync();
   links_.tick();
+  settings_.tick();
   sites_.tick();
   pulses_.tick();
   // The server no longer counts the connections of PROXY WATCH, but they still take descriptors.

@@ -36,6 +36,7 @@
 #include "node/io/process/process_driver.h"
 #include "node/io/process/pulse_driver.h"
 #include "node/io/process/pulse_thread.h"
+#include "node/io/process/settings_driver.h"
 #include "node/io/process/wait_driver.h"
 #include "node/io/proxy_watchers.h"
 #include "node/io/replication/replication_host.h"
@@ -121,6 +122,8 @@ class NodeServer {
   ProxyLinks links_;
   server::Server server_;
   server::AclFile acl_file_;
+  SettingsDriver settings_{{fs_, registry_, options_, node_, server_.users, acl_file_, config_, replication_.stream()},
+                           config_file_};
   PulseThread pulse_thread_;
   StreamDeputy deputy_{io_, replication_.primary_link(), clock_, [this] { process_.run_soon([this] { catch_up(); }); }};
   PulseDriver pulses_{node_, pulse_thread_};

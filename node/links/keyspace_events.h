@@ -1,13 +1,11 @@
-// Replicates the keyspace notifications that a proxy's clients may need after a failover, and the option that enables
-// them. A replica's own notifications would not do: it reports an expired key as deleted, for example. A listener is a
-// subscriber whose subscriptions may match notifications. Executor thread only.
+// Replicates the keyspace notifications that a proxy's clients may need after a failover. A replica's own
+// notifications would not do: it reports an expired key as deleted, for example. A listener is a subscriber whose
+// subscriptions may match notifications. Executor thread only.
 #pragma once
 
 #include <optional>
-#include <string>
 #include <string_view>
 
-#include "node/engine/call.h"
 #include "node/replication/replication_log.h"
 
 namespace holdfast::node {
@@ -29,24 +27,15 @@ class KeyspaceEvents {
   void notified(std::string_view channel, std::string_view text, bool received);
   void apply_notification(std::string_view body);
 
-  static bool is_option(std::string_view name);
-  // Reports a CONFIG SET of the option. Only a value that comes through a link is replicated.
-  void option_set(Call& call);
-  // The replica adds the primary's classes to its own, so that a rolling restart can enable more in the config files.
-  void replica_synced() { must_send_option_ = shares_option_; }
-  void apply_option(std::string_view body);
   void end_turn();
 
  private:
-  std::string option_value() const;
-
   ProxyLinks& links_;
   Node& node_;
   const ReplicationLog& stream_;
   size_t listeners_ = 0;
   std::optional<int64_t> absent_since_;  // the offset at which a listener last lost its link
   uint32_t noted_classes_ = 0;           // the option's value in the listeners' notes
-  bool shares_option_ = false, must_send_option_ = false;
 };
 
 }  // namespace holdfast::node

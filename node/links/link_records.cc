@@ -74,10 +74,6 @@ bool ProxyLinks::apply_record(Call& call) {
       if (call.origin == Origin::primary) events_.apply_notification(record->body);
       logged = false;
       break;
-    case Kind::event_classes:
-      if (call.origin == Origin::primary) events_.apply_option(record->body);
-      logged = false;
-      break;
     case Kind::watches:
       if (call.origin == Origin::primary) watches_.mirror().apply(record->body);
       logged = false;
@@ -92,7 +88,10 @@ bool ProxyLinks::apply_record(Call& call) {
     case Kind::site_entries:
     case Kind::site_snapshot:
     case Kind::list_positions:
-      break;  // SiteReplay applies these.
+    case Kind::event_classes:
+    case Kind::setting_changes:
+    case Kind::settings_table:
+      break;  // SiteReplay and SettingsControl apply these.
   }
   if (logged) call.force_propagation();
   call.reply.ok();
@@ -109,12 +108,6 @@ void ProxyLinks::published(Call& call, bool to_shard) {
   // In strict mode, a link sees a message only once a successor would have it, so that it is neither lost nor repeated.
   const bool concerns_link = !subscribers_.clients().empty() || node_.effects().enclosing();
   if (from_client && concerns_link && may_add_record()) ExecutionUnit::confirm_primary(node_);
-}
-
-void ProxyLinks::options_set(Call& call) {
-  for (size_t i = 2; i < call.argc(); i += 2) {
-    if (KeyspaceEvents::is_option(call.args[i])) events_.option_set(call);
-  }
 }
 
 // --- Scripts.

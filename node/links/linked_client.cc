@@ -11,6 +11,7 @@
 #include "node/engine/client_state.h"
 #include "node/engine/evictor.h"
 #include "node/engine/node.h"
+#include "node/engine/settings_control.h"
 #include "node/engine/statistics.h"
 #include "node/engine/while_busy.h"
 #include "node/links/proxy_links.h"
@@ -36,14 +37,16 @@ constexpr std::string_view kQuarantined =
 constexpr std::string_view kHarmfulRead =
     "ERR This command was not executed, because it or an identical one may have stalled or crashed another node.";
 
-bool sets_replicated_option(const command::CommandInfo& command, std::span<const std::string_view> args) {
-  return command.name == "config|set" && args.size() == 4 && KeyspaceEvents::is_option(args[2]);
+// Returns how many users or options a primary replicates for this admin command.
+size_t replicated_changes(const Node& node, const server::Session& session, const command::CommandInfo& command,
+                          std::span<const std::string_view> args) {
+  return node.settings() == nullptr ? 0 : node.settings()->recorded_by(session, command.name, args).size();
 }
 
 // Returns whether a successor may execute this admin command, although its predecessor may have done so too.
-bool is_repeatable(const command::CommandInfo& command, std::span<const std::string_view> args) {
+bool is_repeatable(const command::CommandInfo& command, std::span<const std::string_view> args, size_t replicated) {
   if (command.name == "acl|log" && iequals(args.back(), "reset")) return false;
-  return command.spec->has(command::kRepeatable) || sets_replicated_option(command, args);
+  return command.spec->has(command::kRepeatable) || (command.name == "config|set" && args.size() == 2 + 2 * replicated);
 }
 
 }  // namespace
@@ -95,11 +98,12 @@ LinkedClient::Traits LinkedClient::traits_of(const command::CommandInfo* command
   const uint64_t flags = spec.flags | (exec ? transaction()->flags() : 0);
   const bool migrates = spec.name == "migrate";
   traits.writes = (flags & (kWrite | kMayReplicate)) != 0 && !spec.has(kAdmin);
-  traits.once = exec ? once_transaction_ : (spec.has(kAdmin) && !is_repeatable(*command, args)) || migrates;
+  const size_t replicated = spec.has(kAdmin) ? replicated_changes(node_, session(), *command, args) : 0;
+  traits.once = exec ? once_transaction_ : (spec.has(kAdmin) && !is_repeatable(*command, args, replicated)) || migrates;
   traits.secret = exec
                       ? secret_transaction_
                       : spec.has(kAdmin) || (spec.secrets.first != 0 && !migrates) || command->name.starts_with("acl|");
-  traits.scripts = spec.has(kAdmin)       ? sets_replicated_option(*command, args)
+  traits.scripts = spec.has(kAdmin)       ? replicated > 0
                    : spec.has(kAllowBusy) ? spec.name == "watch"
                                           : (spec.categories & kScripting) != 0;
   // A replica drops a whole transaction if it does not know one of its commands.

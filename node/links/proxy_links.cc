@@ -289,10 +289,9 @@ void ProxyLinks::tick() {
 
 // --- Failovers and restarts.
 
-// The replica may have restarted, so that it has neither the earlier messages nor the option.
+// The replica may have restarted, so that it does not have the earlier messages.
 void ProxyLinks::replica_synced() {
   subscribers_.send_heartbeats();
-  events_.replica_synced();
   watches_.replica_synced();
   announced_subscribers_.reset();
   node_.server().request_turn_end();

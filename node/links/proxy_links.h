@@ -62,7 +62,6 @@ class ProxyLinks final : public LinkControl {
   void notified(std::string_view channel, std::string_view text, bool received) override {
     events_.notified(channel, text, received);
   }
-  void options_set(Call& call) override;
   void share_script(Call& call, const scripting::Script& script) override;
   void scripts_flushed(Call& call) override;
   void run_queued(server::Session& session, std::span<const std::string_view> args,

@@ -12,6 +12,7 @@
 
 namespace holdfast::node {
 
+using config::kGroupWide;
 using config::kHidden;
 using config::kImmutable;
 using config::kMultiArgument;
@@ -192,6 +193,9 @@ void add_replica_rows(Registry& r, NodeOptions& o) {
   r.boolean("replica-announced", o.replication.announced, kMutable, "Let sentinels report this replica to clients.");
   r.boolean("replica-guard-empty-primary", o.replication.guard_empty_primary, kMutable | config::kOwn,
             "Refuse a full sync, without a time limit, from a primary that is empty or belongs to another group.");
+  r.boolean(
+      "replicate-settings", o.replicate_settings, kMutable | kOwn | config::kOmittedAtDefault,
+      "Replicate the users and group-wide options that commands change on the primary, and store them with the data.");
   r.boolean("proxy-receipts", o.proxy_receipts, kMutable | kOwn,
             "Replicate the replies to a proxy's writes. With no, a crash disconnects clients with requests in flight.");
   r.integer("batch-max-delay-us", o.batch_max_delay_us, 0, 1000, kMutable | kOwn,
@@ -260,19 +264,19 @@ std::string policy_caveat(const config::Words& words) {
 
 void add_memory_rows(Registry& r, NodeOptions& o) {
   r.custom<MaxMemory>(
-      "maxmemory", o.maxmemory, maxmemory_codec(process::memory_limit_bytes), kMutable,
+      "maxmemory", o.maxmemory, maxmemory_codec(process::memory_limit_bytes), kGroupWide,
       "Memory limit for the dataset, in bytes or as a percentage of the container's or machine's memory; 0 means no limit.");
-  r.enumeration<EvictionPolicy>("maxmemory-policy", o.engine.eviction_policy, policies_of_all_versions(), kMutable,
+  r.enumeration<EvictionPolicy>("maxmemory-policy", o.engine.eviction_policy, policies_of_all_versions(), kGroupWide,
                                 "Which keys to evict when maxmemory is reached.")
       .caveat(policy_caveat);
-  r.integer("maxmemory-samples", o.engine.eviction_samples, 1, kIntMax, kMutable,
+  r.integer("maxmemory-samples", o.engine.eviction_samples, 1, kIntMax, kGroupWide,
             "Number of keys sampled for each eviction.");
-  r.integer("maxmemory-eviction-tenacity", o.engine.eviction_tenacity, 0, 100, kMutable,
+  r.integer("maxmemory-eviction-tenacity", o.engine.eviction_tenacity, 0, 100, kGroupWide,
             "How long eviction may delay a command, from 0 to 100: 10 allows 0.5 ms, and 100 sets no limit.");
   r.integer("active-expire-effort", o.engine.expire_effort, 1, 10, kMutable,
             "Effort spent on finding expired keys, 1 to 10.");
-  r.integer("lfu-log-factor", o.engine.access.log_factor, 0, kIntMax, kMutable, "How slowly the LFU counter grows.");
-  r.integer("lfu-decay-time", o.engine.access.decay_minutes, 0, kIntMax, kMutable,
+  r.integer("lfu-log-factor", o.engine.access.log_factor, 0, kIntMax, kGroupWide, "How slowly the LFU counter grows.");
+  r.integer("lfu-decay-time", o.engine.access.decay_minutes, 0, kIntMax, kGroupWide,
             "Minutes after which the LFU counter decays.");
   r.boolean("lazyfree-lazy-eviction", o.engine.lazyfree_eviction, kMutable, "Free evicted values in the background.");
   r.boolean("lazyfree-lazy-expire", o.engine.lazyfree_expire, kMutable, "Free expired values in the background.");
@@ -280,23 +284,23 @@ void add_memory_rows(Registry& r, NodeOptions& o) {
             "Free overwritten values in the background.");
   r.boolean("lazyfree-lazy-user-del", o.engine.lazyfree_user_del, kMutable, "DEL behaves as UNLINK.");
   r.boolean("lazyfree-lazy-user-flush", o.engine.lazyfree_user_flush, kMutable, "FLUSHALL behaves as FLUSHALL ASYNC.");
-  r.custom<uint32_t>("notify-keyspace-events", o.engine.notify_events, notify_codec(), kMutable,
+  r.custom<uint32_t>("notify-keyspace-events", o.engine.notify_events, notify_codec(), kGroupWide,
                      "Classes of keyspace events to publish.")
       .caveat(notify_caveat);
-  r.integer("tracking-table-max-keys", o.engine.tracking_table_max_keys, 0, kLongMax, kMutable,
+  r.integer("tracking-table-max-keys", o.engine.tracking_table_max_keys, 0, kLongMax, kGroupWide,
             "Maximum number of keys tracked for client-side caching; 0 means no limit.");
-  r.integer("busy-reply-threshold", o.engine.busy_reply_threshold, 0, kLongMax, kMutable,
+  r.integer("busy-reply-threshold", o.engine.busy_reply_threshold, 0, kLongMax, kGroupWide,
             "Milliseconds that a script may run before other clients get BUSY errors.")
       .alias("lua-time-limit");
-  r.memory("script-memory-limit", o.engine.script_memory_limit, 1 << 20, kMemoryMax, kMutable | kOwn,
+  r.memory("script-memory-limit", o.engine.script_memory_limit, 1 << 20, kMemoryMax, kGroupWide | kOwn,
            "Memory limit for Lua scripts. A script that exceeds it fails.");
   r.custom<std::string>(
       "redis-version", o.redis_version, redis_version_codec(), kMutable | kOwn,
       "Redis version that the node reports and behaves like. If unset, it reports 7.4.0 but behaves like 7.0.");
   r.custom<uint32_t>(
-      "hide-types", o.engine.hidden_types, hidden_types_codec(), kMultiArgument | kOwn,
+      "hide-types", o.engine.hidden_types, hidden_types_codec(), kMultiArgument | kGroupWide | kOwn,
       "Types whose commands are hidden from clients: json, bloom or both. Their keys are still loaded and replicated.");
-  r.boolean("value-compression", o.value_compression, kMutable | kOwn,
+  r.boolean("value-compression", o.value_compression, kGroupWide | kOwn,
             "Compress string values that are not written often. This saves memory, but makes reading them slower.");
   r.boolean("activerehashing", o.activerehashing, kMutable, "Use idle time to resize hash tables.");
   r.boolean("activedefrag", o.compaction.enabled, kMutable, "Defragment memory in the background.");
@@ -315,34 +319,34 @@ void add_memory_rows(Registry& r, NodeOptions& o) {
 }
 
 void add_encoding_rows(Registry& r, NodeOptions& o) {
-  r.integer("hash-max-listpack-entries", o.engine.encodings.hash_entries, 0, kLongMax, kMutable,
+  r.integer("hash-max-listpack-entries", o.engine.encodings.hash_entries, 0, kLongMax, kGroupWide,
             "Maximum number of fields in a packed hash.")
       .alias("hash-max-ziplist-entries");
-  r.memory("hash-max-listpack-value", o.engine.encodings.hash_value_bytes, 0, kMemoryMax, kMutable,
+  r.memory("hash-max-listpack-value", o.engine.encodings.hash_value_bytes, 0, kMemoryMax, kGroupWide,
            "Maximum length of a field or value in a packed hash.")
       .alias("hash-max-ziplist-value");
-  r.integer("list-max-listpack-size", o.engine.encodings.list_node, kIntMin, kIntMax, kMutable,
+  r.integer("list-max-listpack-size", o.engine.encodings.list_node, kIntMin, kIntMax, kGroupWide,
             "Maximum number of elements in a list node, or -1 to -5 for a size of 4, 8, 16, 32 or 64 KB.")
       .alias("list-max-ziplist-size");
-  r.integer("list-compress-depth", o.list_compress_depth, 0, kIntMax, kMutable,
+  r.integer("list-compress-depth", o.list_compress_depth, 0, kIntMax, kGroupWide,
             "Number of uncompressed nodes at each end of a list; 0 disables compression.");
-  r.integer("set-max-intset-entries", o.engine.encodings.set_intset_entries, 0, kLongMax, kMutable,
+  r.integer("set-max-intset-entries", o.engine.encodings.set_intset_entries, 0, kLongMax, kGroupWide,
             "Maximum number of members in a packed set of integers.");
-  r.integer("set-max-listpack-entries", o.engine.encodings.set_entries, 0, kLongMax, kMutable | kOwn,
+  r.integer("set-max-listpack-entries", o.engine.encodings.set_entries, 0, kLongMax, kGroupWide | kOwn,
             "Maximum number of members in a set that is stored as a listpack.");
-  r.memory("set-max-listpack-value", o.engine.encodings.set_value_bytes, 0, kMemoryMax, kMutable | kOwn,
+  r.memory("set-max-listpack-value", o.engine.encodings.set_value_bytes, 0, kMemoryMax, kGroupWide | kOwn,
            "Maximum length of a member of a packed set.");
-  r.integer("zset-max-listpack-entries", o.engine.encodings.zset_entries, 0, kLongMax, kMutable,
+  r.integer("zset-max-listpack-entries", o.engine.encodings.zset_entries, 0, kLongMax, kGroupWide,
             "Maximum number of members in a packed sorted set.")
       .alias("zset-max-ziplist-entries");
-  r.memory("zset-max-listpack-value", o.engine.encodings.zset_value_bytes, 0, kMemoryMax, kMutable,
+  r.memory("zset-max-listpack-value", o.engine.encodings.zset_value_bytes, 0, kMemoryMax, kGroupWide,
            "Maximum length of a member of a packed sorted set.")
       .alias("zset-max-ziplist-value");
-  r.memory("hll-sparse-max-bytes", o.engine.encodings.hll_sparse_bytes, 0, kMemoryMax, kMutable,
+  r.memory("hll-sparse-max-bytes", o.engine.encodings.hll_sparse_bytes, 0, kMemoryMax, kGroupWide,
            "Maximum size of a sparse HyperLogLog.");
-  r.memory("stream-node-max-bytes", o.engine.encodings.stream_node_bytes, 0, kMemoryMax, kMutable,
+  r.memory("stream-node-max-bytes", o.engine.encodings.stream_node_bytes, 0, kMemoryMax, kGroupWide,
            "Maximum size of a stream node; 0 means no limit.");
-  r.integer("stream-node-max-entries", o.engine.encodings.stream_node_entries, 0, kLongMax, kMutable,
+  r.integer("stream-node-max-entries", o.engine.encodings.stream_node_entries, 0, kLongMax, kGroupWide,
             "Maximum number of entries in a stream node; 0 means no limit.");
   r.integer("stream-idmp-duration", o.engine.producer_memory.seconds, 1, ProducerMemory::kMaxSeconds, kMutable | kOwn,
             "Seconds for which a new stream remembers the idempotent IDs of XADD IDMP.");
@@ -357,11 +361,11 @@ void add_encoding_rows(Registry& r, NodeOptions& o) {
          return {};
        },
        .get = [](const double& rate) { return fmt::to_string(rate); }},
-      kMutable | kOwn,
+      kGroupWide | kOwn,
       "False positive rate of a Bloom filter that is created without one. Rates above 0.25 count as 0.25.");
-  r.integer("bf-initial-size", o.engine.bloom.capacity, 1, BloomHeader::kMaxCapacity, kMutable | kOwn,
+  r.integer("bf-initial-size", o.engine.bloom.capacity, 1, BloomHeader::kMaxCapacity, kGroupWide | kOwn,
             "Capacity of a Bloom filter that is created without one.");
-  r.integer("bf-expansion-factor", o.engine.bloom.expansion, 0, BloomHeader::kMaxExpansion, kMutable | kOwn,
+  r.integer("bf-expansion-factor", o.engine.bloom.expansion, 0, BloomHeader::kMaxExpansion, kGroupWide | kOwn,
             "Default factor by which each layer of a Bloom filter exceeds the previous one; 0 means no growth.");
 }
 

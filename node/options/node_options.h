@@ -52,6 +52,7 @@ struct NodeOptions : config::ServerOptions {
   std::string redis_version;  // empty: the node reports kRedisVersion, but behaves like Redis 7.0
   int databases = 16;
   MaxMemory maxmemory;
+  bool replicate_settings = false;
   bool proxy_receipts = true;
   int batch_max_delay_us = 250;
   uint64_t proxy_receipts_memory = 32ULL << 20;

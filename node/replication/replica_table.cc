@@ -146,7 +146,8 @@ std::vector<ReplicaRow> ReplicaTable::rows(Instant now, bool sent_module_writes)
          .state = phase_name(replica.phase),
          .offset = replica.acked,
          .lag_s = online ? std::chrono::duration_cast<Seconds>(now - replica.last_sign).count() : 0,
-         .may_have_skipped = replica.may_skip_module_writes() && (sent_module_writes || replica.warned_of_modules)});
+         .may_have_skipped = replica.may_skip_module_writes() && (sent_module_writes || replica.warned_of_modules),
+         .reads_settings = replica.reads_settings});
   }
   return rows;
 }

@@ -37,6 +37,7 @@ struct AttachedReplica {
   bool holdfast = false;           // has sent an option that only Holdfast sends
   bool proxy_reads = false;        // reproduces the reads in the receipts of proxy links
   bool module_types = false;       // has announced JSON documents and Bloom filters
+  bool reads_settings = false;     // understands the records of replicated users and options
   bool warned_of_modules = false;  // the server log says that it needs them
   bool open_slots = false;         // a Holdfast node in cluster mode, which reads its primary's open slots
   bool setslot = false;            // a Valkey node in cluster mode, which needs them as CLUSTER SETSLOT

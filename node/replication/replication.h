@@ -37,6 +37,7 @@ struct ReplicaRow {
   int64_t offset = 0;             // last acknowledged
   int64_t lag_s = 0;              // seconds since the last acknowledgement
   bool may_have_skipped = false;  // it may have acknowledged JSON or Bloom filter writes without applying them
+  bool reads_settings = false;
 };
 
 // ROLE: a primary answers ["master", offset, [[ip, port, offset]...]], a replica ["slave", host, port, state, offset].

@@ -39,6 +39,8 @@ inline constexpr std::string_view kOpenSlotsWord = "open-slots";
 inline constexpr std::string_view kProxyReadsWord = "proxy-reads";
 // The capability of a replica that has JSON documents and Bloom filters, and reads the dialects in the reply to PSYNC.
 inline constexpr std::string_view kModuleTypesWord = "json-bloom";
+// The capability of a replica that reads the records of replicated users and options.
+inline constexpr std::string_view kSettingsWord = "settings";
 
 class ReplicationLog final : public EffectSink {
  public:

@@ -1,8 +1,18 @@
 #include "node/replication/stream_content.h"
 
 #include "common/base/text.h"
+#include "node/proxy/stream_record.h"
 
 namespace holdfast::node {
+
+namespace {
+
+bool changes_settings(std::span<const std::string_view> ping) {
+  const auto record = ping.size() == 2 ? StreamRecord::parse(ping[1]) : std::nullopt;
+  return record && record->kind == StreamRecord::Kind::setting_changes;
+}
+
+}  // namespace
 
 bool is_module_write(std::span<const std::string_view> argv) {
   constexpr char kModulePayload = 7;  // the RDB type with which a DUMP payload begins
@@ -17,7 +27,7 @@ StreamContent StreamClassifier::next(std::span<const std::string_view> argv) {
   const auto is = [name = argv[0]](std::string_view command) {
     return name.size() == command.size() && iequals(name, command);
   };
-  if (is("ping") || is("replconf")) return StreamContent::nothing;
+  if ((is("ping") && !changes_settings(argv)) || is("replconf")) return StreamContent::nothing;
   if (is("publish") || is("spublish") || is("select")) return StreamContent::message;
   if (!is("exec")) wrote_since_multi_ = !is("multi");
   return wrote_since_multi_ ? StreamContent::write : StreamContent::message;

@@ -28,6 +28,7 @@ std::string sick_phrase(const NodeTroubles::Sick& sick) {
 std::string difference_phrase(const SettingDifference& difference) {
   const auto& [setting, value, primary_value] = difference;
   if (setting == "acl-rules") return "ACL rules";
+  if (setting == "edited-files") return fmt::format("its config files for {}", value);
   if (setting == "acl-users") {
     return value == primary_value ? "ACL user names"
                                   : fmt::format("ACL users ({} instead of {})", value, primary_value);
@@ -39,6 +40,10 @@ std::string_view remedy_for(std::string_view setting) {
   if (setting.starts_with("acl-")) return "Compare ACL LIST on both nodes, and use ACL SETUSER or ACL DELUSER.";
   if (setting == "modules") {
     return "It is not promoted until you upgrade it or load the modules. Restart it without its data files then.";
+  }
+  if (setting == "edited-files") {
+    return "Its files override a change by command once it is promoted. Finish the rolling restart, or repeat the "
+           "command.";
   }
   if (setting == "databases") return "Restart it with the primary's number of databases.";
   return "Use CONFIG SET to give both nodes the same values.";

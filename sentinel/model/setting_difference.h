@@ -6,7 +6,7 @@
 namespace holdfast::sentinel {
 
 struct SettingDifference {
-  std::string setting;               // the option's name, "modules", "acl-users" or "acl-rules"
+  std::string setting;               // the option's name, "modules", "edited-files", "acl-users" or "acl-rules"
   std::string value, primary_value;  // the number of users for "acl-users", and empty for "acl-rules"
   bool operator==(const SettingDifference&) const = default;
 };

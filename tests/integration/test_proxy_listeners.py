@@ -146,22 +146,16 @@ def test_the_option_survives_a_rolling_restart(space, request):
         assert listener.read() == ["message", EXPIRED, key]
 
 
-def test_a_replica_keeps_the_classes_that_were_added_to_its_config_file(space, request):
+def test_an_edited_config_file_wins_once_its_node_is_the_primary(space, request):
     site = Site(space, request, AOF)
-    client = site.client(ENABLE)
-
-    def classes():
-        site.wait_replicated()
-        return set(site.replicas[0].cli("CONFIG", "GET", "notify-keyspace-events").split()[1])
-
-    assert classes() == set("Egx")
-    for line, expected in [("Kh", "KhEgx"), ("KEA", "KEA")]:
-        with next(site.replicas[0].folder.glob("*.conf")).open("a") as file:
-            file.write(f"notify-keyspace-events {line}\n")
-        restart_replica(site)
-        assert classes() == set(expected)
-    assert client("CONFIG SET notify-keyspace-events Ex") == "OK"
-    assert classes() == set("Ex")
+    site.client(ENABLE)
+    with next(site.replicas[0].folder.glob("*.conf")).open("a") as file:
+        file.write("notify-keyspace-events KEA\n")
+    restart_replica(site)
+    site.wait_replicated()
+    assert set(site.replicas[0].cli("CONFIG", "GET", "notify-keyspace-events").split()[1]) == set("Egx")
+    site.crash()
+    poll(lambda: set(site.direct("CONFIG GET notify-keyspace-events")[1]) == set("KEA"), 30, "the new primary uses its file")
 
 
 def test_an_application_may_set_the_option_during_a_failover(space, request):

@@ -1,8 +1,8 @@
 // CONFIG: reads and changes options through ConfigControl.
 #include "common/command/command_replies.h"
 #include "common/handlers/connection_commands.h"
+#include "node/commands/server/settings.h"
 #include "node/commands/support/arguments.h"
-#include "node/engine/link_control.h"
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"
 
@@ -20,9 +20,11 @@ void config_get(Call& call) {
 
 void config_set(Call& call) {
   if (call.argc() % 2 != 0) return call.reply.error(kSyntaxError);
-  const Result<> set = call.node.config_control().set(call.args.subspan(2), call.session.is_local());
-  if (set && call.node.links() != nullptr) call.node.links()->options_set(call);
+  Result<> set = check_still_primary(call);
+  if (set) set = call.node.config_control().set(call.args.subspan(2), call.session.is_local());
+  if (set && call.node.settings() != nullptr) set = call.node.settings()->changed(call, recorded_subjects(call));
   set ? call.reply.ok() : call.reply.error(set.error().text);
+  if (call.node.settings() != nullptr) call.node.settings()->follow_users(call.session);
 }
 
 void config_rewrite(Call& call) {

@@ -1,5 +1,6 @@
 #include "node/commands/server/info.h"
 
+#include <fmt/ranges.h>
 #include <algorithm>
 #include <array>
 #include <cmath>
@@ -25,6 +26,7 @@
 #include "node/engine/persistence_control.h"
 #include "node/engine/process_control.h"
 #include "node/engine/pulse_control.h"
+#include "node/engine/settings_control.h"
 #include "node/engine/statistics.h"
 #include "node/engine/visible_keys.h"
 #include "node/keyspace/compression_cycle.h"
@@ -84,6 +86,26 @@ std::string option_value(Node& node, std::string_view name) {
   return found.empty() ? "" : found.front().second;
 }
 
+// Users are not named, because every client may read INFO.
+std::string subject_names(const settings::SettingsMachine::Subjects& subjects) {
+  std::vector<std::string_view> names;
+  for (const settings::Subject& subject : subjects) {
+    const bool is_user = subject.kind == settings::Kind::user;
+    names.push_back(is_user ? std::string_view("acl-users") : subject.name);
+    if (is_user) break;  // They come after the options.
+  }
+  return fmt::format("{}", fmt::join(names, ","));
+}
+
+void replicated_settings(InfoWriter& out, const settings::SettingsMachine& machine) {
+  out.field("config_replicate_settings", machine.enabled() ? "yes" : "no");
+  out.field("settings_changes", machine.table().size());
+  out.field("settings_ignored", machine.ignored_count());
+  out.field("settings_edited", subject_names(machine.edited()));
+  out.field("settings_not_applied", subject_names(machine.not_applied()));
+  out.field("settings_changed_locally", subject_names(machine.local()));
+}
+
 // Sentinels compare these between the nodes of a group. Their ACL allows neither CONFIG GET nor ACL LIST.
 void compared_settings(InfoWriter& out, Node& node) {
   out.field("config_appendfsync", option_value(node, "appendfsync"));
@@ -101,6 +123,7 @@ void compared_settings(InfoWriter& out, Node& node) {
   // The prefix keeps clients from parsing a digest as a number.
   out.field("acl_names_digest", fmt::format("x{:016x}", digest.names));
   out.field("acl_rules_digest", fmt::format("x{:016x}", digest.rules));
+  if (node.settings() != nullptr) replicated_settings(out, node.settings()->machine());
 }
 
 void server_section(InfoWriter& out, Node& node, const ProcessFacts& facts) {

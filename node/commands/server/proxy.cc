@@ -2,6 +2,7 @@
 #include "common/handlers/connection_commands.h"
 #include "node/engine/link_control.h"
 #include "node/engine/node.h"
+#include "node/engine/settings_control.h"
 #include "node/engine/site_replay.h"
 
 namespace holdfast::node {
@@ -22,6 +23,7 @@ void pass_to_links(Call& call) {
 void ping(Call& call) {
   if (call.origin != Origin::client && call.argc() == 2) {
     if (SiteReplay* sites = call.node.site().replay; sites != nullptr && sites->apply_record(call)) return;
+    if (SettingsControl* settings = call.node.settings(); settings != nullptr && settings->apply_record(call)) return;
     if (LinkControl* links = call.node.links(); links != nullptr && links->apply_record(call)) return;
   }
   server::ping_command(call);

@@ -28,6 +28,7 @@ void put_record(CommandOutput& out, StreamRecord::Kind kind, std::string_view bo
 
 void put_command_header(CommandOutput& out, const RdbHeader& header) {
   if (header.replication) out.put_raw(aof::format_replication(*header.replication));
+  if (!header.parts.settings.empty()) put_record(out, StreamRecord::Kind::settings_table, header.parts.settings);
   for (const std::string& code : header.parts.libraries) {
     out.put(std::array<std::string_view, 3>{"FUNCTION", "LOAD", code});
   }

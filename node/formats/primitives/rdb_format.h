@@ -119,6 +119,7 @@ inline constexpr std::string_view kAuxMigrationTask = "cluster-asm-task";  // Re
 inline constexpr std::string_view kAuxSlotRecord =
     "slot-record";  // ours, repeated: a command with commas between its arguments
 inline constexpr std::string_view kAuxLinkRecord = "holdfast-receipts";
+inline constexpr std::string_view kAuxSettings = "holdfast-settings";
 inline constexpr std::string_view kAuxSiteState = "holdfast-site";
 inline constexpr std::string_view kAuxSiteEntries = "hf-site";  // It is short because it may occur for each key.
 inline constexpr std::string_view kAuxReplStreamDb = "repl-stream-db";

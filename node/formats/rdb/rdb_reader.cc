@@ -58,6 +58,7 @@ class Reader {
   bool read_records();
   bool read_opcode(uint8_t opcode, bool& ended);
   bool read_aux();
+  bool take_settings(std::string saved);
   bool take_site_state(std::string saved);
   bool take_site_entry(std::string entry);
   bool deliver_site_entries();
@@ -85,6 +86,7 @@ class Reader {
   std::optional<EntryBatch> batch_;
   const size_t batch_size_;
   const RdbLoadOptions& options_;
+  EncodingLimits limits_ = options_.limits;
   RdbLoad load_;
   int db_ = 0;
   std::optional<WallTime> expires_at_;  // of the next key
@@ -182,6 +184,7 @@ bool Reader::read_aux() {
   std::string value;
   if (!in_.read_string(name) || !in_.read_string(value)) return false;
   if (name == rdb::kAuxSiteEntries) return take_site_entry(std::move(value));
+  if (name == rdb::kAuxSettings) return take_settings(std::move(value));
   if (name == rdb::kAuxSiteState) return take_site_state(std::move(value));
   if (name == rdb::kAuxLinkRecord) {
     load_.parts.link_record = std::make_shared<const std::string>(std::move(value));
@@ -200,6 +203,14 @@ bool Reader::read_aux() {
     load_.parts.open_slots = value;
   }
   if (load_.aux.size() < kMaxKept) load_.aux[std::move(name)] = std::move(value);
+  return true;
+}
+
+bool Reader::take_settings(std::string saved) {
+  auto table = settings::parse_table(saved);
+  if (!table) return in_.failed(std::move(table.error()));
+  if (options_.limits_with) limits_ = options_.limits_with(limits_, *table);
+  load_.parts.settings = std::move(saved);
   return true;
 }
 
@@ -289,7 +300,7 @@ bool Reader::read_entry(uint8_t type) {
   if (!in_.read_string(key_)) return false;
   RdbValue result;
   const bool read = type == rdb::kTypeString ? in_.read_string_value(result.value, RdbDecoder::Lifetime::borrowed)
-                                             : read_rdb_value(in_, *row, options_.limits, result);
+                                             : read_rdb_value(in_, *row, limits_, result);
   if (!read) return false;
   if (!result.unsupported.empty()) return skip_unsupported(*row, result.unsupported);
   if (in_.corrected()) note_correction(in_.take_correction());

@@ -22,6 +22,7 @@
 #include "node/formats/primitives/byte_stream.h"
 #include "node/formats/rdb/rdb_writer.h"
 #include "node/keyspace/data_visitor.h"
+#include "node/settings/setting_table.h"
 
 namespace holdfast::node {
 
@@ -42,7 +43,9 @@ struct RdbLoadOptions {
   std::optional<WallTime> uses_until;
   bool leave_out_foreign = false;  // keys with values that this server does not have; else they end the load
   EncodingLimits limits;           // decides the encodings of values
-  LoadProgress on_progress;        // on the calling thread, in the middle of long values too
+  // Returns the limits as the file's replicated settings change them. It may be called on the decoding thread.
+  std::function<EncodingLimits(const EncodingLimits&, const settings::Table&)> limits_with = {};
+  LoadProgress on_progress;  // on the calling thread, in the middle of long values too
   // Decodes on a separate thread while the calling one inserts, if there are processors for both and the loader takes
   // keys by the batch. That thread then reads the file.
   bool decode_aside = false;

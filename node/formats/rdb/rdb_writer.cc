@@ -48,6 +48,7 @@ void RdbWriter::begin(const RdbHeader& header) {
     out_.put_bytes(*header.parts.link_record);
   }
   aux(rdb::kAuxAofBase, header.aof_base ? "1" : "0");
+  if (!header.parts.settings.empty()) aux(rdb::kAuxSettings, header.parts.settings);
   if (!header.parts.site_state.empty()) aux(rdb::kAuxSiteState, header.parts.site_state);
   for (const std::vector<std::string>& record : header.parts.slot_records) {
     aux(rdb::kAuxSlotRecord, fmt::format("{}", fmt::join(record, ",")));

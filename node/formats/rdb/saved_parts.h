@@ -16,6 +16,7 @@ struct SavedParts {
   std::shared_ptr<const std::string> link_record{};  // receipts (node/proxy/stream_record.h), or null
   std::string open_slots{};                          // see node/cluster/core/slot_states.h
   std::string site_state{};                          // see node/formats/sites/saved_site.h
+  std::string settings{};                            // the table of node/settings/setting_table.h
 };
 
 }  // namespace holdfast::node

@@ -62,12 +62,31 @@ LoadProgress DatasetLoader::serve_while_loading(uint64_t total_bytes, bool aside
   };
 }
 
+namespace {
+
+// The settings are applied after the last key, so a load would otherwise give the values larger encodings than they had.
+// This uses options of its own, because it may run on another thread.
+EncodingLimits limits_with_settings(const EncodingLimits& limits, const settings::Table& table) {
+  NodeOptions options;
+  config::Registry registry;
+  add_node_rows(registry, options);
+  options.engine.encodings = limits;
+  for (const auto& [subject, entry] : table) {
+    config::Option* option = subject.kind == settings::Kind::option ? registry.find(subject.name) : nullptr;
+    if (option != nullptr && option->has(config::kGroupWide)) (void)option->set(entry.value->front());
+  }
+  return options.engine.encodings;
+}
+
+}  // namespace
+
 RdbLoadOptions DatasetLoader::load_options() {
   return {.verify_checksum = options_.rdbchecksum,
           .databases = node_->keys().database_count(),
           .uses_until = clock_.wall_now(),
           .leave_out_foreign = leaves_out_foreign(),
           .limits = node_->config().encodings,
+          .limits_with = options_.replicate_settings ? limits_with_settings : nullptr,
           .decode_aside = has_processors_to_spare(),
           .used_memory = &used_memory_,
           .progress_interval_bytes = std::min(options_.loading_process_events_interval_bytes, kLookBytes),
@@ -133,6 +152,7 @@ Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path
   file->reset();
   RdbLoadOptions load = load_options();
   if (expired == Expired::drop) load.drop_expired_at = clock_.wall_now();
+  if (kind == LoadKind::restore) load.limits_with = nullptr;  // The present settings stay.
   load.load_site_tables = loads_site_state(kind);
   load.is_site = load.load_site_tables && !options_.site.name.empty();
   load.on_progress = [serve = serve_while_loading(size, &keys != &node_->keys()), &loaded_up_to](uint64_t bytes) {

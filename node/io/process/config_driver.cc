@@ -8,10 +8,13 @@
 #include "common/config/user_lines.h"
 #include "common/log/log.h"
 #include "node/engine/admission.h"
+#include "node/engine/settings_control.h"
 
 namespace holdfast::node {
 
 namespace {
+
+constexpr std::string_view kUsersSubject = "ACL users";
 
 // Returns the subjects whose edits have only undone our own rewrites, as when an unchanged template is put back.
 config::Subjects reverted_subjects(const config::Edits& since_rewrite, const config::Edits& since_start) {
@@ -36,8 +39,28 @@ void ConfigDriver::attach(Node& node, StateWriter& state_writer) {
   node_ = &node;
   if (config_file_.empty() || !options_.state_dir.empty()) return;
   edits_.emplace(options_.others, registry_, fs_);
-  node.server().users.on_change(
-      [this](std::string_view name) { edits_->supersede(config_file_, {config::user_key(name)}); });
+  node.server().users.on_change([this](std::string_view name) {
+    if (const std::string subject = config::user_key(name); !is_replicated(subject))
+      edits_->supersede(config_file_, {subject});
+  });
+}
+
+// The dataset stores these subjects. If a rewrite saved them too, the next start would mistake that for an edit.
+bool ConfigDriver::is_replicated(const std::string& subject) const {
+  const SettingsControl* control = node_->settings();
+  if (control == nullptr || !options_.replicate_settings) return false;
+  const std::string user_prefix = config::user_key("");
+  if (!subject.starts_with(user_prefix)) return control->machine().follows({settings::Kind::option, subject});
+  return control->machine().follows({settings::Kind::user, subject.substr(user_prefix.size())});
+}
+
+// Returns the replicated subjects that were changed on this node alone.
+std::vector<std::string> ConfigDriver::local_changes() const {
+  if (node_->settings() == nullptr || !options_.replicate_settings) return {};
+  std::set<std::string> names;
+  for (const settings::Subject& subject : node_->settings()->machine().local())
+    names.insert(subject.kind == settings::Kind::user ? std::string(kUsersSubject) : subject.name);
+  return {names.begin(), names.end()};
 }
 
 void ConfigDriver::recall_role() {
@@ -136,12 +159,18 @@ Result<> ConfigDriver::write_files(config::RewriteScope scope) {
   const std::optional<Endpoint> primary = options_.replicaof;
   if (options_.cluster.enabled) options_.replicaof.reset();
   auto rewritten = options_.state_dir.empty()
-                       ? config::rewrite_config_file(fs_, config_file_, registry_, options_.others, scope, users,
-                                                     edits_ ? &*edits_ : nullptr)
+                       ? config::rewrite_config_file(
+                             fs_, config_file_, registry_, options_.others, scope, users, edits_ ? &*edits_ : nullptr,
+                             [this](const std::string& subject) { return is_replicated(subject); })
                        : save_state(users);
   options_.replicaof = primary;
   if (rewritten) {
     log::notice("CONFIG REWRITE executed with success.");
+    // This is no error, because a tool that changes and rewrites every node may not have reached the primary yet.
+    if (const auto local = local_changes(); !local.empty()) {
+      log::warning("With replicate-settings, changes of {} last only if they are made on the primary or in the files.",
+                   fmt::join(local, ", "));
+    }
   } else {
     log::warning("CONFIG REWRITE failed: {}", rewritten.error().text);
   }
@@ -151,13 +180,17 @@ Result<> ConfigDriver::write_files(config::RewriteScope scope) {
 // OK means, as it does without state-dir, that a restart reproduces the running configuration.
 Result<> ConfigDriver::save_state(const config::UserLines& users) {
   if (auto saved = role_file_.sync(); !saved) return fail("ERR Saving the role in state-dir: {}", saved.error().text);
-  std::vector<std::string> changed;
+  std::vector<std::string> changed = local_changes();
   for (const auto& [name, value] : at_start_) {
-    if (comparable_value(*registry_.find(name)) != value) changed.push_back(name);
+    if (!is_replicated(name) && comparable_value(*registry_.find(name)) != value) changed.push_back(name);
   }
   std::vector<config::Directive> declared;
-  for (const config::Words& words : options_.users.lines()) declared.push_back({.name = "user", .words = words});
-  if (users && std::ranges::any_of(users(declared), &config::OwnedLine::append)) changed.emplace_back("ACL users");
+  for (const config::Words& words : options_.users.lines()) {
+    if (!is_replicated(config::user_key(words[0]))) declared.push_back({.name = "user", .words = words});
+  }
+  const auto is_unsaved = [this](const config::OwnedLine& line) { return line.append && !is_replicated(line.key); };
+  if (users && std::ranges::count(changed, kUsersSubject) == 0 && std::ranges::any_of(users(declared), is_unsaved))
+    changed.emplace_back(kUsersSubject);
   if (changed.empty()) return {};
   return fail("ERR With state-dir, only the role is saved. Edit the configuration to keep the changes to: {}",
               fmt::join(changed, ", "));

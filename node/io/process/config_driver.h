@@ -42,6 +42,8 @@ class ConfigDriver final : public ConfigControl {
   Result<> rewrite_all() override { return rewrite(config::RewriteScope::all); }
 
  private:
+  bool is_replicated(const std::string& subject) const;
+  std::vector<std::string> local_changes() const;
   Result<> rewrite(config::RewriteScope scope);
   Result<> check_disk(config::RewriteScope scope);
   Result<> write_files(config::RewriteScope scope);

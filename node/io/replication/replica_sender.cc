@@ -108,6 +108,7 @@ ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const 
       if (iequals(value, kOpenSlotsWord)) replica.open_slots = true;
       if (iequals(value, kProxyReadsWord)) replica.proxy_reads = true;
       if (iequals(value, kModuleTypesWord)) replica.module_types = true;
+      if (iequals(value, kSettingsWord)) replica.reads_settings = true;
     } else if (iequals(option, "set-cluster-node-id")) {  // Valkey sends it in cluster mode
       table_.enter(session.id, host_of(session.remote_address())).setslot = true;
     } else if (iequals(option, "version")) {

@@ -18,6 +18,7 @@
 #include "node/engine/link_control.h"
 #include "node/engine/process_control.h"
 #include "node/engine/pulse_control.h"
+#include "node/engine/settings_control.h"
 #include "node/formats/primitives/rdb_format.h"
 #include "node/formats/rdb/rdb_reader.h"
 #include "node/formats/rdb/writer_dialect.h"
@@ -323,6 +324,7 @@ void ReplicationHostDriver::pause_writes(std::optional<Instant> until) {
 
 void ReplicationHostDriver::replica_synced() {
   if (LinkControl* links = node_->links()) links->replica_synced();
+  if (SettingsControl* settings = node_->settings()) settings->replica_synced();
   if (on_ping_or_sync_) on_ping_or_sync_();
 }
 

@@ -23,6 +23,8 @@ constexpr std::pair<std::string_view, SettingMember> kSettingFields[] = {
     {"config_bf_expansion_factor", &NodeSettings::bf_expansion_factor},
     {"config_hide_types", &NodeSettings::hidden_types},
     {"config_notify_keyspace_events", &NodeSettings::keyspace_events},
+    {"config_replicate_settings", &NodeSettings::replicates_settings},
+    {"settings_edited", &NodeSettings::edited_settings},
     {"site_name", &NodeSettings::site_name},
     {"acl_users", &NodeSettings::user_count},
     {"acl_names_digest", &NodeSettings::names_digest},
@@ -115,6 +117,10 @@ std::vector<SettingDifference> differences_between(const NodeSettings& replica, 
   compare("bf-initial-size", &NodeSettings::bf_initial_size);
   compare("bf-expansion-factor", &NodeSettings::bf_expansion_factor);
   compare("hide-types", &NodeSettings::hidden_types);
+  compare("replicate-settings", &NodeSettings::replicates_settings);
+  if (replica.edited_settings && !replica.edited_settings->empty()) {
+    found.push_back({"edited-files", *replica.edited_settings, ""});
+  }
   compare("site-name", &NodeSettings::site_name);
   if (const auto missing = missing_modules(replica, primary)) found.push_back(*missing);
   return found;

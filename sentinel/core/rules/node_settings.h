@@ -17,6 +17,8 @@ struct NodeSettings {
   std::optional<std::string> appendfsync, save, databases, keyspace_events, hidden_types;
   std::optional<std::string> bf_error_rate, bf_initial_size, bf_expansion_factor;
   std::optional<std::string> user_count, names_digest, rules_digest;
+  std::optional<std::string> replicates_settings;
+  std::optional<std::string> edited_settings;  // the changes by command that the node would undo as a primary
   std::optional<std::string> version;
   std::optional<std::string> site_name;
   // The types that Redis provides as modules: those that the node supports, and those that its dataset has.

@@ -37,7 +37,8 @@ TEST(ReplicaHandshake, AsksInRedissOrder) {
   EXPECT_EQ(handshake.line("-NOAUTH Authentication required.").send,
             command({"AUTH", "repl", "secret"}) + command({"REPLCONF", "listening-port", "6380"}) +
                 command({"REPLCONF", "ip-address", "10.0.0.9"}) +
-                command({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "proxy-reads", "capa", "json-bloom"}) +
+                command({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "proxy-reads", "capa", "json-bloom",
+                         "capa", "settings"}) +
                 command({"REPLCONF", "version", "9.0.0", "plain-port", "0", "version", "7.4.0"}));
   EXPECT_EQ(handshake.line("+OK").send, "");
   EXPECT_EQ(handshake.line("+OK").send, "");
@@ -225,7 +226,8 @@ TEST(ReplicaHandshake, DoesNotCallItselfByTheAddressThatMeansAll) {
   handshake.start();
   EXPECT_EQ(handshake.line("+PONG").send,
             command({"REPLCONF", "listening-port", "6380"}) +
-                command({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "proxy-reads", "capa", "json-bloom"}) +
+                command({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "proxy-reads", "capa", "json-bloom",
+                         "capa", "settings"}) +
                 command({"REPLCONF", "version", "9.0.0", "plain-port", "0", "version", "7.4.0"}));
 }
 

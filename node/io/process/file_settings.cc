@@ -1,0 +1,112 @@
+#include "node/io/process/file_settings.h"
+
+#include <fmt/ranges.h>
+
+#include <utility>
+
+#include "common/base/text.h"
+#include "common/config/directives.h"
+#include "common/config/text_file.h"
+
+namespace holdfast::node {
+
+// Unlike CONFIG GET, the lines keep a percentage.
+settings::Value setting_value(const config::Option& option) {
+  config::Words words;
+  for (const config::Option::Line& line : option.lines())
+    words.insert(words.end(), line.words.begin(), line.words.end());
+  return config::Words{fmt::format("{}", fmt::join(words, " "))};
+}
+
+settings::Value setting_value(const access::User* user) {
+  if (user == nullptr) return std::nullopt;
+  config::Words words = user->words();
+  words.erase(words.begin());  // the name
+  return words;
+}
+
+void FileSettings::note_start() {
+  read_config(options_.others.file);
+  read_acl_file();
+  loaded_ = on_disk_;
+}
+
+void FileSettings::note_acl_load() {
+  read_acl_file();
+  loaded_.users = on_disk_.users;
+}
+
+settings::Value FileSettings::loaded(const settings::Subject& subject) const {
+  return value_in(loaded_, subject).value_or(settings::Value());
+}
+
+settings::Value FileSettings::on_disk(const settings::Subject& subject) {
+  if (subject.kind == settings::Kind::user && !options_.aclfile.empty()) {
+    if (!std::exchange(acl_is_current_, true)) read_acl_file();
+  } else if (!std::exchange(config_is_current_, true)) {
+    // A blank file has been lost, or is being written.
+    auto text = config_file_.empty() ? options_.others.file : config::read_text_file(fs_, config_file_).value_or("");
+    if (trim(text).empty()) text = config_text_;
+    if (text != config_text_ || has_includes_) read_config(text);
+  }
+  auto value = value_in(on_disk_, subject);
+  return value ? *std::move(value) : loaded(subject);
+}
+
+void FileSettings::read_config(const std::string& text) {
+  config::Sources sources = options_.others;
+  sources.file = text;
+  config::DirectiveList list = config::read_directives(sources, registry_, fs_);
+  if (!list.errors.empty()) return;
+  OptionLines options;
+  UserRules users;
+  for (config::Directive& line : list.directives) {
+    if (line.overruled) continue;
+    const config::Option* option = registry_.find(line.name);
+    if (line.name == "user" && !line.words.empty()) {
+      users[line.words[0]] = {line.words.begin() + 1, line.words.end()};
+    } else if (option != nullptr && option->has(config::kGroupWide)) {
+      options[option->name()].push_back({std::move(line.words), line.line});
+    }
+  }
+  config_text_ = text;
+  has_includes_ = list.has_includes;
+  on_disk_.options = std::make_shared<OptionLines>(std::move(options));
+  if (options_.aclfile.empty()) on_disk_.users = std::make_shared<UserRules>(std::move(users));
+}
+
+void FileSettings::read_acl_file() {
+  if (options_.aclfile.empty()) return;
+  auto text = config::read_text_file(fs_, options_.aclfile);
+  if (!text || *text == acl_text_) return;
+  UserRules users;
+  const std::string plain = config::with_plain_spaces(*text);
+  for (const std::string_view line : split(plain, '\n')) {
+    const std::vector<std::string_view> words = access::words_of_file_line(line);
+    if (words.size() >= 2 && words[0] == "user") users[std::string(words[1])] = {words.begin() + 2, words.end()};
+  }
+  acl_text_ = *std::move(text);
+  on_disk_.users = std::make_shared<UserRules>(std::move(users));
+}
+
+Result<settings::Value> FileSettings::value_in(const Lines& lines, const settings::Subject& subject) const {
+  if (subject.kind == settings::Kind::user) {
+    const auto found = lines.users->find(subject.name);
+    if (found == lines.users->end()) return settings::Value();
+    const std::vector<std::string_view> rules(found->second.begin(), found->second.end());
+    const auto user = users_.new_user(subject.name, rules);
+    if (!user) return std::unexpected(user.error());
+    return setting_value(&*user);
+  }
+  // Only the option's row can parse its lines, so it has their value for a moment.
+  config::Option& option = *registry_.find(subject.name);
+  const auto restore = option.saved();
+  const auto found = lines.options->find(subject.name);
+  const auto failures = found == lines.options->end() ? option.load({}) : option.load(found->second);
+  settings::Value value = setting_value(option);
+  restore();
+  if (!failures.empty()) return std::unexpected(failures.front().second);
+  return value;
+}
+
+}  // namespace holdfast::node

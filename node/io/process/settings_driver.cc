@@ -1,0 +1,367 @@
+#include "node/io/process/settings_driver.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/text.h"
+#include "common/handlers/permissions.h"
+#include "common/log/log.h"
+#include "node/engine/admission.h"
+#include "node/engine/execution_unit.h"
+#include "node/io/process/settings.h"
+#include "node/proxy/stream_record.h"
+
+namespace holdfast::node {
+
+namespace {
+
+// In the record of notify-keyspace-events that Holdfast 0.5.0 uses, this begins a value that adds to the replica's.
+constexpr char kAddsClasses = '+';
+
+settings::Subject user_subject(std::string_view name) { return {settings::Kind::user, std::string(name)}; }
+
+bool has_same_credentials(const access::User& a, const access::User& b) {
+  return a.on() == b.on() && a.nopass() == b.nopass() && a.passwords() == b.passwords();
+}
+
+}  // namespace
+
+SettingsDriver::SettingsDriver(Parts parts, std::string config_file)
+    : parts_(parts),
+      node_(parts.node),
+      files_(parts.fs, parts.registry, parts.options, parts.users, std::move(config_file)) {}
+
+void SettingsDriver::start() {
+  files_.note_start();
+  started_at_ = users_loaded_at_ = node_.clock().wall_now();
+  machine_.set_enabled(parts_.options.replicate_settings);
+  node_.set_settings(*this);
+  parts_.users.expect_more([this] { return machine_.enabled() && (starting_ || node_.loading()); });
+  parts_.acl_file.exempt({
+      .from_loading = [this](std::string_view name) { return machine_.overrides(user_subject(name)); },
+      .from_saving = [this](std::string_view name) { return machine_.follows(user_subject(name)); },
+  });
+  protect_connections();
+}
+
+// These limits also apply to sentinels and replicas, and a restart does not undo a replicated value.
+void SettingsDriver::protect_connections() {
+  static constexpr uint32_t kMinClients = 32;
+  static constexpr uint64_t kMinBufferBytes = 64 * 1024, kMinClientMemory = 1024 * 1024;
+  const NodeOptions& options = parts_.options;
+  const auto require = [&](const char* option, std::string minimum, std::function<bool()> suffices) {
+    parts_.registry.on_change({option}, [&options, minimum, suffices]() -> Result<> {
+      if (!options.replicate_settings || suffices()) return {};
+      return fail("with replicate-settings, a limit below {} could lock the sentinels and replicas out of all nodes",
+                  minimum);
+    });
+  };
+  const auto is_enough = [](uint64_t bytes) { return bytes == 0 || bytes >= kMinBufferBytes; };
+  require("maxclients", std::to_string(kMinClients), [&options] { return options.maxclients >= kMinClients; });
+  for (const char* option : {"maxmemory-clients", "maxmemory"}) {
+    require(option, "1mb for all clients", [&options] {
+      const uint64_t bytes = client_memory_limit(options);
+      return bytes == 0 || bytes >= kMinClientMemory;
+    });
+  }
+  require("client-output-buffer-limit", "64kb", [&options, is_enough] {
+    return std::ranges::all_of(options.client_output_buffer_limit, [&](const config::OutputBufferLimit& limit) {
+      return is_enough(limit.hard_bytes) && is_enough(limit.soft_bytes);
+    });
+  });
+}
+
+void SettingsDriver::dataset_loaded() {
+  starting_ = false;
+  if (machine_.enabled() && !machine_.table().empty()) {
+    log::notice("The dataset has {} changes of users and options, which override the config files. See SETTINGS LIST.",
+                machine_.table().size());
+  }
+  settle();
+}
+
+// Options are not applied while a turn ends, because that reconfigures the server.
+void SettingsDriver::end_turn() {
+  if (table_due_) send_table();
+  if (machine_.is_settled() || settles_soon_) return;
+  settles_soon_ = node_.is_replica() ? machine_.has_postponed() : obstacle().empty();
+  if (!settles_soon_ || node_.in_transaction()) {
+    settles_soon_ = false;
+    return;
+  }
+  node_.process().run_soon([this] {
+    settles_soon_ = false;
+    if (!node_.in_transaction()) settle();
+  });
+}
+
+void SettingsDriver::tick() {
+  constexpr Seconds kReviewPeriod{1};
+  if (machine_.table().empty() || node_.is_replica() || node_.in_transaction()) return;
+  const Instant now = node_.server().now();
+  if (now - reviewed_at_ < kReviewPeriod || !obstacle().empty()) return;
+  reviewed_at_ = now;
+  reread_files();
+  send_now(machine_.review_files(node_.clock().wall_now()));
+}
+
+void SettingsDriver::settle() {
+  reread_files();
+  if (node_.is_replica()) {
+    machine_.drop_postponed();
+  } else if (!machine_.is_settled() && obstacle().empty()) {
+    send_now(machine_.settle(node_.clock().wall_now()));
+  }
+  follow_users();
+}
+
+// --- The running configuration and the files.
+
+settings::Subject SettingsDriver::subject_of_option(std::string_view name) const {
+  const config::Option* option = parts_.registry.find(name);
+  return {settings::Kind::option, option != nullptr ? option->name() : std::string(name)};
+}
+
+// A masteruser that only a command has created must be replicated, or a restart would lose it.
+bool SettingsDriver::is_group_wide(const settings::Subject& subject) const {
+  if (subject.kind == settings::Kind::user) {
+    return subject.name != access::kDefaultUser &&
+           (subject.name != parts_.options.replication.primary_user || !files_.has_loaded_user(subject.name));
+  }
+  const config::Option* option = subject.kind == settings::Kind::option ? parts_.registry.find(subject.name) : nullptr;
+  return option != nullptr && option->has(config::kGroupWide) && option->name() == subject.name;
+}
+
+settings::Value SettingsDriver::running(const settings::Subject& subject) const {
+  if (subject.kind == settings::Kind::user) return setting_value(parts_.users.find(subject.name).get());
+  return setting_value(*parts_.registry.find(subject.name));
+}
+
+WallTime SettingsDriver::loaded_at(settings::Kind kind) const {
+  return kind == settings::Kind::user ? users_loaded_at_ : started_at_;
+}
+
+Result<> SettingsDriver::apply(const settings::Subject& subject, const settings::Value& value) {
+  if (subject.kind == settings::Kind::user) return apply_user(subject.name, value);
+  if (!value) return fail("its lines in the config files are invalid");
+  const std::string_view pair[] = {subject.name, value->front()};
+  Result<> set = parts_.config.set(pair, false);
+  if (set && !starting_) log::notice("The option {} is now {}.", subject.name, in_quotes(value->front()));
+  return set;
+}
+
+Result<> SettingsDriver::apply_user(const std::string& name, const settings::Value& value) {
+  access::Users& users = parts_.users;
+  changed_users_.insert(name);
+  if (!value) {
+    users.remove(name);
+    return {};
+  }
+  auto user = users.new_user(name, std::vector<std::string_view>(value->begin(), value->end()));
+  // The error is not passed on, because it may quote a password's hash.
+  if (!user) return fail("this version does not accept one of its rules");
+  // A client that has logged in during the load may have used a password that was revoked long ago.
+  const auto present = users.find(name);
+  if (starting_ && present != nullptr && !has_same_credentials(*present, *user)) users.remove(name);
+  users.put(*std::move(user));
+  return {};
+}
+
+void SettingsDriver::follow_users(server::Session& me) {
+  if (changed_users_.empty()) return;
+  server::drop_clients_of_removed(node_.server(), me);
+  for (const std::string& name : std::exchange(changed_users_, {})) {
+    if (const auto user = parts_.users.find(name)) server::follow_changed_user(node_.server(), me, *user);
+  }
+}
+
+void SettingsDriver::follow_users() {
+  if (changed_users_.empty()) return;
+  server::Session no_client(0);
+  follow_users(no_client);
+}
+
+// --- Commands.
+
+SettingsDriver::Subjects SettingsDriver::recorded_by(const server::Session& session, std::string_view command,
+                                                     std::span<const std::string_view> args) const {
+  Subjects subjects;
+  if (command == "config|set") {
+    for (size_t i = 2; i < args.size(); i += 2) subjects.push_back(subject_of_option(args[i]));
+  } else if (command == "acl|setuser") {
+    subjects.push_back(user_subject(args[2]));
+  } else if (command == "acl|deluser") {
+    for (const std::string_view name : args.subspan(2)) subjects.push_back(user_subject(name));
+  }
+  std::erase_if(subjects, [&](const auto& subject) { return !machine_.records(subject, session.link != nullptr); });
+  return subjects;
+}
+
+// Neither maxmemory nor the state of a cluster or of other sites keeps a primary from recording.
+std::string_view SettingsDriver::obstacle() const {
+  const WriteStatus status = node_.admission().write_status();
+  if (starting_ || node_.loading()) return "it is loading its dataset";
+  if (status.has(Obstacle::recovering)) return "it has restarted and is not yet confirmed as the primary";
+  if (status.has(Obstacle::disk)) return "it cannot write to its disk";
+  if (status.has(Obstacle::too_few_voters)) return "it has too few voters";
+  if (status.has(Obstacle::min_replicas, Obstacle::isolated)) return "it has too few replicas";
+  return pauses_stream(status) ? "its writes are paused" : "";
+}
+
+Result<> SettingsDriver::changed(Call& call, const Subjects& subjects) {
+  Result<> replicated = subjects.empty() ? Result<>() : replicate(call, subjects);
+  machine_.set_enabled(parts_.options.replicate_settings);  // The command may have set this too.
+  return replicated;
+}
+
+Result<> SettingsDriver::replicate(Call& call, const Subjects& subjects) {
+  reread_files();
+  if (node_.is_replica()) {
+    machine_.changed_locally(subjects);
+    return {};
+  }
+  const std::string_view reason = obstacle();
+  if (reason.empty()) {
+    send(call, machine_.record(subjects, call.session.user_name(), node_.clock().wall_now()));
+    return {};
+  }
+  machine_.postpone(subjects, call.session.user_name());
+  if (!machine_.enabled()) return {};
+  return fail(
+      "ERR The change is in effect on this node, but has not been replicated, because {}. It will be when the node "
+      "accepts writes again, and is undone if the node restarts or is replaced before that",
+      reason);
+}
+
+void SettingsDriver::reset(Call& call, const Subjects& subjects) { send(call, machine_.reset(subjects)); }
+
+void SettingsDriver::users_reloaded(Call& call) {
+  files_.note_acl_load();
+  users_loaded_at_ = node_.clock().wall_now();
+  machine_.users_reloaded();
+  if (!node_.is_replica() && !machine_.is_settled() && obstacle().empty())
+    send(call, machine_.settle(users_loaded_at_));
+}
+
+// --- Records.
+
+void SettingsDriver::send(const settings::Changes& changes) {
+  const auto push = [this](StreamRecord::Kind kind, std::string_view body, Effects::Reach reach) {
+    const std::string record = StreamRecord::begin(kind).append(body);
+    const std::string_view ping[] = {"PING", record};
+    node_.effects().push({Effect::kNoDb, ping}, reach);
+  };
+  push(StreamRecord::Kind::setting_changes, settings::encode(changes), Effects::Reach::all);
+  node_.keys().add_dirty(1);
+  const auto events = std::ranges::find(changes, settings::kKeyspaceEvents, &settings::Change::subject);
+  if (events != changes.end() && events->entry)
+    push(StreamRecord::Kind::event_classes, events->entry->value->front(), Effects::Reach::replicas);
+  if (!machine_.enabled()) return;
+  for (const ReplicaRow& replica : node_.role_control().report().replicas) {
+    if (replica.reads_settings) continue;
+    log::warning(
+        "The replica {}:{} ignores this change of users or options, because it runs Redis, Valkey or an older Holdfast. "
+        "If it is promoted, it serves with its own.",
+        replica.ip, replica.port);
+  }
+}
+
+void SettingsDriver::send_now(const settings::Changes& changes) {
+  if (changes.empty()) return;
+  send(changes);
+  node_.effects().flush();
+  node_.server().request_turn_end();
+}
+
+// The change counts as a write of the client, for the reply gate and for WAIT.
+void SettingsDriver::send(Call& call, const settings::Changes& changes) {
+  send(changes);
+  call.no_propagation();
+}
+
+bool SettingsDriver::apply_record(Call& call) {
+  const auto record = StreamRecord::parse(call.args[1]);
+  if (!record) return false;
+  Result<> taken;
+  if (record->kind == StreamRecord::Kind::setting_changes || record->kind == StreamRecord::Kind::settings_table) {
+    // DEBUG LOADAOF must not take the users through their former states.
+    if (call.origin == Origin::primary || starting_)
+      taken = take_record(call, record->body, record->kind == StreamRecord::Kind::settings_table);
+  } else if (record->kind != StreamRecord::Kind::event_classes) {
+    return false;
+  } else if (call.origin == Origin::primary) {
+    take_event_classes(record->body);
+  }
+  call.monitored = true;  // The record may contain password hashes.
+  taken ? call.reply.ok() : call.reply.error("ERR Bad data format: " + taken.error().text);
+  follow_users();
+  return true;
+}
+
+// A record that changes the table goes on to this node's AOF.
+Result<> SettingsDriver::take_record(Call& call, std::string_view body, bool whole_table) {
+  if (!starting_) reread_files();  // An AOF may have many records.
+  if (whole_table) {
+    auto table = settings::parse_table(body);
+    if (!table) return std::unexpected(table.error());
+    if (!machine_.replace(*std::move(table))) return {};
+  } else {
+    const auto changes = settings::parse_changes(body);
+    if (!changes) return std::unexpected(changes.error());
+    machine_.apply(*changes);
+  }
+  call.keys.add_dirty(1);
+  return {};
+}
+
+// Holdfast 0.5.0 sends no entries, so its replica makes one, which it passes on once it is promoted. Later versions send
+// the entry first.
+void SettingsDriver::take_event_classes(std::string_view body) {
+  const settings::Subject& subject = settings::kKeyspaceEvents;
+  const std::string value =
+      body.starts_with(kAddsClasses) ? running(subject)->front().append(body.substr(1)) : std::string(body);
+  reread_files();
+  const settings::Value before = running(subject);
+  const std::string_view pair[] = {subject.name, value};
+  if (const Result<> set = parts_.config.set(pair, false); !set) {
+    return log::warning("This replica keeps its own {}, because it cannot use the primary's: {}", subject.name,
+                        set.error().text);
+  }
+  if (running(subject) != before || !machine_.overrides(subject))
+    machine_.record({&subject, 1}, access::kDefaultUser, node_.clock().wall_now());
+}
+
+// The replica may have run a version that ignores the changes. Without replicate-settings, the stream stays as it is.
+void SettingsDriver::replica_synced() {
+  table_due_ = machine_.enabled() || !machine_.table().empty();
+  if (table_due_) node_.server().request_turn_end();
+}
+
+void SettingsDriver::send_table() {
+  if (node_.is_replica() || !parts_.stream.listening()) {
+    table_due_ = false;
+    return;
+  }
+  const WriteStatus status = node_.admission().write_status();
+  if (node_.in_transaction() || node_.effects().envelope_open() || pauses_stream(status) ||
+      status.has(Obstacle::loading, Obstacle::recovering)) {
+    return;
+  }
+  const settings::Table& table = machine_.table();
+  table_due_ =
+      !parts_.stream.feed_ping(StreamRecord::begin(StreamRecord::Kind::settings_table) + settings::encode(table));
+  if (const auto events = table.find(settings::kKeyspaceEvents); events != table.end()) {
+    parts_.stream.feed_ping(StreamRecord::begin(StreamRecord::Kind::event_classes) + kAddsClasses +
+                            events->second.value->front());
+  }
+}
+
+// A restore, or a load that has failed, must not bring back a revoked user.
+void SettingsDriver::load(const settings::Table& table, bool from_primary) {
+  if (!from_primary && !starting_) return;
+  reread_files();
+  machine_.replace(table);
+  follow_users();
+}
+
+}  // namespace holdfast::node

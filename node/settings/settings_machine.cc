@@ -1,0 +1,216 @@
+#include "node/settings/settings_machine.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/text.h"
+#include "common/log/log.h"
+
+namespace holdfast::node::settings {
+
+namespace {
+
+std::string described(const Subject& subject) {
+  return fmt::format("the {} {}", subject.kind == Kind::user ? "user" : "option", in_quotes(subject.name));
+}
+
+}  // namespace
+
+void SettingsMachine::set_enabled(bool enabled) {
+  if (std::exchange(enabled_, enabled) == enabled) return;
+  const auto is_unfollowed = [this](const Subject& subject) { return !follows(subject); };
+  std::erase_if(postponed_, [&](const auto& each) { return is_unfollowed(each.first); });
+  for (Subjects* subjects : {&edited_, &not_applied_, &local_}) std::erase_if(*subjects, is_unfollowed);
+  if (!enabled) return;
+  for (const auto& [subject, entry] : table_) {
+    check_for_edit(subject);
+    follow(subject);
+  }
+}
+
+bool SettingsMachine::follows(const Subject& subject) const {
+  return (enabled_ || subject == kKeyspaceEvents) && host_.is_group_wide(subject);
+}
+
+// A local change of a subject that has an entry would be undone by the next restart, even after CONFIG REWRITE.
+bool SettingsMachine::records(const Subject& subject, bool through_proxy) const {
+  return follows(subject) && (enabled_ || through_proxy || overrides(subject));
+}
+
+bool SettingsMachine::overrides(const Subject& subject) const {
+  return (table_.contains(subject) || is_postponed(subject)) && follows(subject);
+}
+
+size_t SettingsMachine::ignored_count() const {
+  return static_cast<size_t>(std::ranges::count_if(table_, [this](const auto& each) { return !follows(each.first); }));
+}
+
+bool SettingsMachine::has_room_for(const Subject& subject, const Value& value) const {
+  const auto found = table_.find(subject);
+  Entry entry = found == table_.end() ? Entry() : found->second;
+  const size_t before = found == table_.end() ? 0 : encoded_size(subject, entry);
+  entry.value = value;
+  const size_t after = encoded_size(subject, entry);
+  return after <= before || table_bytes_ - before + after <= kMaxTableBytes;
+}
+
+// --- On a primary.
+
+// The base is taken from the disk, so that a command also wins over an earlier edit that no node has loaded yet.
+Change SettingsMachine::change_of(const Subject& subject, std::string_view author, WallTime now) {
+  Value value = host_.running(subject);
+  const Value on_disk = host_.on_disk(subject);
+  // Short-lived users must leave nothing behind.
+  if (!value && !on_disk && !host_.loaded(subject)) return {subject, std::nullopt};
+  return {subject, Entry{std::move(value), now, std::string(author), digest_of(on_disk), now}};
+}
+
+Changes SettingsMachine::record(std::span<const Subject> subjects, std::string_view author, WallTime now) {
+  Changes changes;
+  for (const Subject& subject : subjects) {
+    postponed_.erase(subject);
+    store(changes.emplace_back(change_of(subject, author, now)));
+    // This node's own clock may have been set back since it loaded its files.
+    for (Subjects* notes : {&edited_, &not_applied_, &local_}) notes->erase(subject);
+  }
+  return changes;
+}
+
+void SettingsMachine::postpone(std::span<const Subject> subjects, std::string_view author) {
+  for (const Subject& subject : subjects) {
+    postponed_[subject] = author;
+    local_.insert(subject);
+  }
+}
+
+Changes SettingsMachine::reset(std::span<const Subject> subjects) {
+  Changes changes;
+  for (const Subject& subject : subjects) {
+    postponed_.erase(subject);
+    changes.push_back({subject, std::nullopt});
+  }
+  apply(changes);
+  return changes;
+}
+
+Changes SettingsMachine::settle(WallTime now) {
+  Changes changes;
+  for (const auto& [subject, author] : std::exchange(postponed_, {}))
+    changes.push_back(std::move(record({&subject, 1}, author, now).front()));
+  for (const Subject& subject : std::exchange(edited_, {})) {
+    log::notice(
+        "All nodes return to their config files for {}, because this primary's files have changed since a "
+        "command set it.",
+        described(subject));
+    changes.push_back(std::move(reset({&subject, 1}).front()));
+  }
+  return changes;
+}
+
+// Without a new base, removing such a line again would not look like an edit, and a revoked user would stay. The entry
+// itself is still needed until the files have been loaded, because the other nodes may not have them yet.
+Changes SettingsMachine::review_files(WallTime now) {
+  Changes changes;
+  for (const auto& [subject, entry] : table_) {
+    if (!follows(subject) || is_postponed(subject) || host_.on_disk(subject) != entry.value) continue;
+    if (host_.loaded_at(subject.kind) > entry.based_at && host_.loaded(subject) == entry.value) {
+      changes.push_back({subject, std::nullopt});
+    } else if (std::string base = digest_of(entry.value); base != entry.base) {
+      changes.push_back({subject, Entry{entry.value, entry.time, entry.author, std::move(base), now}});
+    }
+  }
+  apply(changes);
+  return changes;
+}
+
+// --- On a replica.
+
+void SettingsMachine::apply(const Changes& changes) {
+  for (const Change& change : changes) {
+    store(change);
+    check_for_edit(change.subject);
+    follow(change.subject);
+  }
+}
+
+bool SettingsMachine::replace(Table table) {
+  const bool changed = table != table_;
+  Changes changes;
+  for (const auto& [subject, entry] : table_) {
+    if (!table.contains(subject)) changes.push_back({subject, std::nullopt});
+  }
+  for (auto& [subject, entry] : table) changes.push_back({subject, std::move(entry)});
+  apply(changes);
+  return changed;
+}
+
+void SettingsMachine::changed_locally(std::span<const Subject> subjects) {
+  for (const Subject& subject : subjects) {
+    if (host_.running(subject) == expected(subject)) {
+      local_.erase(subject);
+    } else {
+      local_.insert(subject);
+    }
+  }
+}
+
+void SettingsMachine::drop_postponed() {
+  for (const auto& [subject, author] : std::exchange(postponed_, {})) {
+    log::warning(
+        "The change of {} is undone, because this node was replaced as the primary before it could replicate it.",
+        described(subject));
+    follow(subject);
+  }
+}
+
+void SettingsMachine::users_reloaded() {
+  std::erase_if(local_, [this](const Subject& subject) { return subject.kind == Kind::user && !overrides(subject); });
+  for (const auto& [subject, entry] : table_) check_for_edit(subject);
+}
+
+// --- The table and the running values.
+
+void SettingsMachine::store(const Change& change) {
+  if (const auto found = table_.find(change.subject); found != table_.end()) {
+    if (change.entry == found->second) return;
+    table_bytes_ -= encoded_size(found->first, found->second);
+    table_.erase(found);
+  }
+  not_applied_.erase(change.subject);
+  if (!change.entry) return;
+  table_bytes_ += encoded_size(change.subject, *change.entry);
+  table_.emplace(change.subject, *change.entry);
+}
+
+// Without the comparison of the times, a node that still runs with older files would look edited too.
+void SettingsMachine::check_for_edit(const Subject& subject) {
+  const auto found = table_.find(subject);
+  if (found != table_.end() && follows(subject) && host_.loaded_at(subject.kind) > found->second.based_at &&
+      digest_of(host_.loaded(subject)) != found->second.base) {
+    edited_.insert(subject);
+  } else {
+    edited_.erase(subject);
+  }
+}
+
+// After a reset, a node uses the files on its disk. Those that it has loaded could bring back a user that has since been
+// removed from them.
+Value SettingsMachine::expected(const Subject& subject) {
+  const auto found = table_.find(subject);
+  return found != table_.end() ? found->second.value : host_.on_disk(subject);
+}
+
+void SettingsMachine::follow(const Subject& subject) {
+  if (!follows(subject) || is_postponed(subject)) return;
+  local_.erase(subject);
+  const Value value = expected(subject);
+  const Result<> applied = host_.running(subject) == value ? Result<>() : host_.apply(subject, value);
+  if (applied) {
+    not_applied_.erase(subject);
+  } else if (not_applied_.insert(subject).second) {
+    log::warning("This node keeps {} as it is, because it cannot apply the change: {}", described(subject),
+                 applied.error().text);
+  }
+}
+
+}  // namespace holdfast::node::settings

@@ -1,0 +1,141 @@
+#include "node/settings/settings_machine.h"
+
+#include <gtest/gtest.h>
+
+#include "tests/unit/node/settings/fake_host.h"
+
+namespace holdfast::node::settings {
+namespace {
+
+const Subject kLimit{Kind::option, "maxmemory"}, kAlice{Kind::user, "alice"};
+
+Change change_to(const Subject& subject, const Value& value, const Value& in_files = {}) {
+  return {subject, Entry{value, from_unix_ms(200), "admin", digest_of(in_files), from_unix_ms(200)}};
+}
+
+class Settings : public testing::Test {
+ protected:
+  Settings() { machine_.set_enabled(true); }
+  Changes command(const Subject& subject, const Value& value) {
+    host_.values[subject] = value;
+    return machine_.record({&subject, 1}, "admin", from_unix_ms(200));
+  }
+
+  Values files_{{kLimit, value_named("1gb")}};
+  FakeHost host_{files_, from_unix_ms(100)};
+  SettingsMachine machine_{host_};
+};
+
+TEST_F(Settings, ADeletedUserLeavesAnEntryOnlyIfTheFilesDeclareIt) {
+  command(kAlice, value_named("on"));
+  EXPECT_EQ(command(kAlice, {}), (Changes{{kAlice, std::nullopt}}));
+  EXPECT_TRUE(machine_.table().empty());
+  files_[kAlice] = value_named("on");
+  EXPECT_EQ(command(kAlice, {}), Changes{change_to(kAlice, {}, value_named("on"))});
+}
+
+TEST_F(Settings, OnlyFilesThatWereLoadedAfterTheChangeCountAsEdited) {
+  machine_.apply({change_to(kLimit, value_named("8gb"), value_named("2gb"))});
+  EXPECT_TRUE(machine_.is_settled());
+  host_.read_at = from_unix_ms(300);
+  machine_.users_reloaded();
+  EXPECT_EQ(machine_.edited(), SettingsMachine::Subjects{kLimit});
+  EXPECT_EQ(host_.running(kLimit), value_named("8gb"));
+  EXPECT_EQ(machine_.settle(from_unix_ms(400)), (Changes{{kLimit, std::nullopt}}));
+  EXPECT_EQ(host_.running(kLimit), value_named("1gb"));
+}
+
+TEST_F(Settings, AChangeThatWasCopiedIntoTheFilesIsRemovedOnceTheyAreLoaded) {
+  command(kLimit, value_named("8gb"));
+  files_[kLimit] = value_named("8gb");
+  EXPECT_EQ(machine_.review_files(from_unix_ms(300)).size(), 1U);
+  EXPECT_EQ(machine_.table().at(kLimit).time, from_unix_ms(200));
+  EXPECT_TRUE(machine_.review_files(from_unix_ms(310)).empty());
+  host_.as_loaded = files_;
+  host_.read_at = from_unix_ms(400);
+  EXPECT_EQ(machine_.review_files(from_unix_ms(500)), (Changes{{kLimit, std::nullopt}}));
+  EXPECT_EQ(host_.running(kLimit), value_named("8gb"));
+}
+
+TEST_F(Settings, APostponedChangeSurvivesALoadAndIsRecordedLater) {
+  host_.values[kLimit] = value_named("8gb");
+  machine_.postpone({&kLimit, 1}, "admin");
+  machine_.apply({change_to(kLimit, value_named("2gb"), value_named("1gb"))});
+  EXPECT_EQ(machine_.settle(from_unix_ms(200)), Changes{change_to(kLimit, value_named("8gb"), value_named("1gb"))});
+  EXPECT_TRUE(machine_.is_settled() && machine_.local().empty());
+}
+
+TEST_F(Settings, APostponedChangeIsUndoneWhenThePrimaryIsReplaced) {
+  host_.values[kLimit] = value_named("8gb");
+  machine_.postpone({&kLimit, 1}, "admin");
+  machine_.drop_postponed();
+  EXPECT_EQ(host_.running(kLimit), value_named("1gb"));
+  EXPECT_TRUE(machine_.is_settled() && machine_.local().empty());
+}
+
+TEST_F(Settings, AnEntryThatCannotBeAppliedIsStoredAndReported) {
+  machine_.apply({change_to(kLimit, value_named("too much"))});
+  EXPECT_EQ(host_.running(kLimit), value_named("1gb"));
+  EXPECT_EQ(machine_.not_applied(), SettingsMachine::Subjects{kLimit});
+  EXPECT_EQ(machine_.table().size(), 1U);
+  machine_.apply({change_to(kLimit, value_named("2gb"))});
+  EXPECT_TRUE(machine_.not_applied().empty());
+}
+
+TEST_F(Settings, LocalSubjectsAreIgnoredAndCounted) {
+  const Subject port{Kind::option, "port"}, administrator{Kind::user, "default"};
+  machine_.apply({change_to(port, value_named("1")), change_to(administrator, value_named("nopass"))});
+  EXPECT_EQ(host_.values, files_);
+  EXPECT_EQ(machine_.ignored_count(), 2U);
+}
+
+TEST_F(Settings, WithoutTheOptionOnlyKeyspaceEventsAreApplied) {
+  machine_.set_enabled(false);
+  EXPECT_TRUE(machine_.records(kKeyspaceEvents, true));
+  EXPECT_FALSE(machine_.records(kKeyspaceEvents, false) || machine_.records(kLimit, true));
+  machine_.apply({change_to(kAlice, value_named("on")), change_to(kKeyspaceEvents, value_named("Ex"))});
+  EXPECT_EQ(host_.running(kAlice), Value());
+  EXPECT_EQ(host_.running(kKeyspaceEvents), value_named("Ex"));
+  EXPECT_TRUE(machine_.records(kKeyspaceEvents, false));
+  machine_.set_enabled(true);
+  EXPECT_EQ(host_.running(kAlice), value_named("on"));
+  machine_.set_enabled(false);
+  EXPECT_EQ(host_.running(kAlice), value_named("on"));
+}
+
+TEST_F(Settings, AFullTableHasRoomOnlyForEntriesThatDoNotGrow) {
+  command(kAlice, value_named(std::string(SettingsMachine::kMaxTableBytes, 'x')));
+  EXPECT_FALSE(machine_.has_room_for({Kind::user, "bob"}, value_named("on")));
+  EXPECT_TRUE(machine_.has_room_for(kAlice, value_named(std::string(SettingsMachine::kMaxTableBytes, 'y'))));
+  command(kAlice, {});
+  EXPECT_TRUE(machine_.has_room_for({Kind::user, "bob"}, value_named("on")));
+}
+
+TEST(SettingTable, ChangesAreReadBackAndEveryTruncationWithinOneIsRefused) {
+  const Changes changes{change_to(kAlice, {}), {kLimit, std::nullopt}, change_to(kLimit, value_named("75%"))};
+  EXPECT_EQ(parse_changes(encode(changes)).value(), changes);
+  const std::string one = encode(std::span(changes).last(1));
+  for (size_t size = 1; size < one.size(); ++size) {
+    EXPECT_FALSE(parse_changes(one.substr(0, size)));
+    EXPECT_FALSE(parse_changes(static_cast<char>(size - 1) + one.substr(1, size - 1)));
+  }
+}
+
+TEST(SettingTable, ATableHasOneEntryForEachSubjectAndOneWordForEachOption) {
+  const Change change = change_to(kLimit, value_named("75%"));
+  EXPECT_TRUE(parse_table(encode(Changes{change})));
+  EXPECT_FALSE(parse_table(encode(Changes{change, change})));
+  EXPECT_FALSE(parse_table(encode(Changes{{kLimit, std::nullopt}})));
+  EXPECT_FALSE(parse_table(encode(Changes{change_to(kLimit, {})})));
+  EXPECT_FALSE(parse_table(encode(Changes{change_to(kLimit, std::vector<std::string>())})));
+}
+
+TEST(SettingTable, KindsAndFieldsOfLaterVersionsAreAccepted) {
+  const Change change = change_to({static_cast<Kind>(9), "later"}, value_named("x"));
+  std::string text = encode(Changes{change}) + "more";
+  text[0] = static_cast<char>(text.size() - 1);
+  EXPECT_EQ(parse_changes(text).value(), Changes{change});
+}
+
+}  // namespace
+}  // namespace holdfast::node::settings
