@@ -75,7 +75,7 @@ holdfast_library(node/tracking DEPENDS common/base common/time common/command co
                  node/cluster/slots node/keyspace)
 holdfast_library(node/metrics DEPENDS common/base common/time common/config common/metrics common/http node/cluster/core
                  node/replication)
-holdfast_library(node/page DEPENDS common/metrics common/http common/page node/replication node/metrics)
+holdfast_library(node/page DEPENDS common/metrics common/http common/page common/quorum node/replication node/metrics)
 holdfast_library(node/background DEPENDS common/base common/time)
 holdfast_library(node/options DEPENDS common/base common/command common/config common/process node/cluster/routing
                  node/keyspace node/eviction node/collections node/formats/primitives node/persistence

@@ -24,15 +24,17 @@ holdfast_unit(sentinel_io ASIO)
 holdfast_library(sentinel/options DEPENDS common/base common/fs common/config sentinel/model)
 holdfast_library(sentinel/state DEPENDS common/base common/fs common/config common/hello sentinel/model)
 holdfast_library(sentinel/metrics DEPENDS common/base common/time common/metrics common/http sentinel/model)
-holdfast_library(sentinel/page DEPENDS common/base common/http common/page sentinel/model sentinel/metrics)
+# view/ computes the one view of a group that the command, the page and the API show.
+holdfast_library(sentinel/view DEPENDS common/http common/page common/quorum sentinel/model sentinel/metrics)
+holdfast_library(sentinel/page DEPENDS common/base common/http common/page sentinel/model sentinel/metrics sentinel/view)
 # What people read on a terminal; io/ asks a running sentinel for it.
-holdfast_library(sentinel/status DEPENDS common/base common/page sentinel/metrics sentinel/page)
+holdfast_library(sentinel/status DEPENDS common/base common/page sentinel/metrics sentinel/view sentinel/page)
 holdfast_library(sentinel/commands DEPENDS common/base common/time common/command common/hello common/server
                  common/handlers sentinel/model sentinel/core sentinel/options)
 holdfast_library(sentinel/io ASIO DEPENDS common/base common/time common/fs common/log common/access common/config
                  common/hello common/metrics common/net common/http common/tls common/page common/server common/handlers
                  sentinel/model sentinel/core sentinel/state sentinel/metrics sentinel/page sentinel/status
-                 sentinel/commands common/process)
+                 sentinel/view sentinel/commands common/process)
 # start/ has the steps of starting the process that a sentinel and the proxy share.
 holdfast_library(sentinel/start DEPENDS common/base common/fs common/log common/process common/config common/tls
                  common/http)

@@ -293,7 +293,7 @@ Result<Storage> open_storage(Configuration& configuration, const std::string& co
     if (joined) configuration.state = with_promises->open(std::move(configuration.state));
     if (auto saved = store->save(configuration.state); !saved)
       return fail("can't save the state: {}", saved.error().text);
-    for (const char* suffix : {".data", ".failovers"}) {
+    for (const char* suffix : {".data", ".failovers", ".changes"}) {
       if (config_file.empty()) break;
       if (const auto text = read_whole_file(fs, config_file + suffix))
         (void)atomic_replace(fs, store->path() + suffix, *text);

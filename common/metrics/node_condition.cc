@@ -99,6 +99,11 @@ NodeCondition condition_of(std::string_view text) {
   node.memory_full = node.max_memory > 0 && info.find("maxmemory_policy") == "noeviction" &&
                      node.used_memory > node.max_memory + count(info, "mem_not_counted_for_evict");
   node.clients = count(info, "connected_clients");
+  // Each proxy has one link of its own, and one watcher.
+  node.proxy_clients = count(info, "proxy_links") - std::min(count(info, "proxy_links"), count(info, "proxy_watchers"));
+  node.commands_per_second = count(info, "instantaneous_ops_per_sec");
+  if (const uint64_t port = count(info, "http_port"); port <= UINT16_MAX) node.http_port = static_cast<uint16_t>(port);
+  node.http_tls = info.find("http_tls") == "yes";
 
   node.saving = is_set(info, "rdb_bgsave_in_progress") || is_set(info, "aof_rewrite_in_progress");
   if (node.saving) {
@@ -110,6 +115,7 @@ NodeCondition condition_of(std::string_view text) {
   node.changes_since_save = count(info, "rdb_changes_since_last_save");
   node.logs_writes = is_set(info, "aof_enabled");
   node.log_ok = !failed(info, "aof_last_write_status");
+  node.disk_free_bytes = parse_uint64(info.find("disk_free_bytes").value_or(""));
   node.write_obstacle = info.find("write_obstacle").value_or(guess_write_obstacle(info, node));
   if (node.write_obstacle == "memory") node.memory_full = true;
   node.replicas = replicas_of(info);

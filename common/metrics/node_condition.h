@@ -31,6 +31,10 @@ struct NodeCondition {
   uint64_t max_memory = 0;   // 0: no limit
   bool memory_full = false;  // and it refuses writes for that
   uint64_t clients = 0;
+  uint64_t proxy_clients = 0;
+  uint64_t commands_per_second = 0;
+  uint16_t http_port = 0;  // 0: it serves no page
+  bool http_tls = false;
 
   bool saving = false;  // a dump, or a new base of the log
   std::optional<double> save_progress;
@@ -39,6 +43,7 @@ struct NodeCondition {
   uint64_t changes_since_save = 0;
   bool logs_writes = false;
   bool log_ok = true;
+  std::optional<uint64_t> disk_free_bytes;
 
   std::string write_obstacle = "none";  // INFO's field of that name, or a guess for servers without it
   std::vector<Replica> replicas;        // of a primary, as it lists them

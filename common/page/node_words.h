@@ -9,7 +9,7 @@
 
 namespace holdfast::page {
 
-enum class Sign : uint8_t { well, bad, moving };
+enum class Sign : uint8_t { well, bad, moving, warning };
 Html sign(Sign sign);
 
 // How far a replica is behind: "in step", "12 MB behind".

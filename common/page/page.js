@@ -133,7 +133,8 @@ function doubt() {
     doubted.set(line, /** @type {Element} */ (line.cloneNode(true)));
     line.className = "now unknown";
     state.textContent = "unknown";
-    for (const gone of line.querySelectorAll(".since, .sign, .next, .troubled")) gone.remove();
+    line.querySelector(".where")?.prepend("Last known: ");
+    for (const gone of line.querySelectorAll(".since, .sign, .advice")) gone.remove();
     line.querySelector("h1")?.insertAdjacentHTML("afterend", '<p class="since"></p>');
     const since = line.querySelector(".since");
     if (since) since.textContent = `since ${clock(date, 0)}`;
@@ -186,11 +187,11 @@ function follow() {
   };
 }
 
-/** The server may know the page no more, or have another one: then that is shown instead. */
+/** Reloads if the server no longer has this page, or wants another password. */
 async function returnToServer() {
   try {
     const answer = await fetch(document.body.dataset.live ?? "", { method: "HEAD", cache: "no-store" });
-    if (answer.status === 404) location.reload();
+    if (answer.status === 404 || answer.status === 401) location.reload();
   } catch {
     // Not there yet: EventSource finds out as well.
   }

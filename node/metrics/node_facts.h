@@ -62,8 +62,9 @@ struct CommandLatencies {
 
 struct NodeFacts {
   NodeHealth health;
-  std::string info;    // the text of INFO everything, and of CLUSTER INFO in a cluster
-  std::string group;   // group-name, or ""
+  std::string info;   // the text of INFO everything, and of CLUSTER INFO in a cluster
+  std::string group;  // group-name, or ""
+  std::string host_name;
   int databases = 16;  // redis_db_keys has a series for each
   std::optional<int64_t> slowlog_length;
   std::optional<int64_t> slowlog_last_id;

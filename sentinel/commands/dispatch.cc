@@ -10,6 +10,7 @@
 #include "common/handlers/connection_rows.h"
 #include "common/server/http_guard.h"
 #include "sentinel/commands/rows.h"
+#include "sentinel/model/announced_domain.h"
 
 namespace holdfast::sentinel {
 
@@ -62,6 +63,7 @@ server::Outcome Dispatcher::handle(server::Session& session, std::span<const std
     held_.push_back(session.id);
     return server::Outcome::retry_later;
   }
+  if (session.name == kProxyClientName && command->name == "sentinel|master") note_proxy(session, args[2]);
   const size_t begin = session.reply().buffer().size();
   const Instant started = server_->clock().now();
   Context context{{*server_, session, args, session.reply()}, host_, stats_};
@@ -76,6 +78,25 @@ server::Outcome Dispatcher::handle(server::Session& session, std::span<const std
 bool Dispatcher::must_wait(const server::Session& session, const Command& command) const {
   if (!command.spec->has(command::kAwaitsCatchUp)) return false;
   return !(session.name.starts_with("sentinel-") && session.name.ends_with("-cmd"));
+}
+
+void Dispatcher::note_proxy(const server::Session& session, std::string_view group) {
+  if (!host_.core().knows(group)) return;
+  const auto [entry, is_new] = proxies_.try_emplace(session.id);
+  Proxy& proxy = entry->second;
+  proxy.asked_at = server_->now();
+  if (!is_new) return;
+  const std::string address = session.remote_address();
+  proxy.group = group;
+  proxy.host = address.substr(0, address.rfind(':'));
+  proxy.since_unix_ms = to_unix_ms(server_->clock().wall_now());
+}
+
+void Dispatcher::forget_silent_proxies(Instant now) {
+  constexpr Seconds kSilence{5};
+  std::erase_if(proxies_, [&](const auto& entry) {
+    return server_->find(entry.first) == nullptr || now - entry.second.asked_at > kSilence;
+  });
 }
 
 void Dispatcher::resume_held() {

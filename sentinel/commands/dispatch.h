@@ -2,7 +2,9 @@
 // held until the sentinel has caught up. Executor thread only.
 #pragma once
 
+#include <map>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -48,16 +50,27 @@ class Dispatcher final : public server::RequestHandler {
   // Called about once a second.
   void sample_rates(Instant now);
 
+  // A proxy asks for its group's primary every second, which is how the sentinel knows it.
+  struct Proxy {
+    std::string group, host;
+    int64_t since_unix_ms = 0;
+    Instant asked_at;
+  };
+  const std::map<uint64_t, Proxy>& proxies() const { return proxies_; }  // by session
+  void forget_silent_proxies(Instant now);
+
  private:
   using Command = server::Dispatcher<Context>::Command;
 
   bool must_wait(const server::Session& session, const Command& command) const;
+  void note_proxy(const server::Session& session, std::string_view group);
 
   Host& host_;
   server::Server* server_ = nullptr;
   server::Dispatcher<Context> commands_;
   DispatchStats stats_;
   std::vector<uint64_t> held_;  // sessions
+  std::map<uint64_t, Proxy> proxies_;
   struct Sample {
     Instant at;
     uint64_t commands = 0, input_bytes = 0, output_bytes = 0;

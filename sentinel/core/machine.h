@@ -63,6 +63,7 @@ class Machine {
   StallWatch& stalls() { return stalls_; }
 
   const SharedState& shared() const { return shared_; }
+  const Joining* joining() const { return joining_ ? &*joining_ : nullptr; }
   Instant now() const { return now_; }  // of the last event
   const std::optional<Instant>& tilt_since() const { return tilt_since_; }
   PersistentState state() const;  // what must survive a restart

@@ -4,6 +4,7 @@
 
 #include "sentinel/core/failover/elections.h"
 #include "sentinel/core/failover/strict_advice.h"
+#include "sentinel/core/group_report.h"
 #include "sentinel/core/group_view.h"
 #include "sentinel/core/instance_fields.h"
 #include "sentinel/core/instance_summaries.h"
@@ -268,6 +269,12 @@ Result<GroupView> Sentinel::view(std::string_view name, Instant now) const {
     view.awaited->next = machine_->shared().shown(view.awaited->next);
   }
   return view;
+}
+
+Result<GroupReport> Sentinel::report(std::string_view name, Instant now) const {
+  const MonitoredPrimary* p = machine_->shared().primaries.find(name);
+  if (p == nullptr) return no_such_master();
+  return report_on(machine_->shared(), *p, machine_->joining(), now);
 }
 
 PersistentState Sentinel::persistent_state() const { return machine_->state(); }

@@ -37,7 +37,8 @@ struct Outcome {
   Result<T> result;
 };
 
-class Machine;  // what is inside: machine.h
+class Machine;       // what is inside: machine.h
+struct GroupReport;  // model/group_report.h
 
 class Sentinel {
  public:
@@ -137,6 +138,8 @@ class Sentinel {
   Result<std::vector<InstanceSummary>> instance_summaries(std::string_view name) const;
   // Whether clients can write there, and who sees whom.
   Result<GroupView> view(std::string_view name, Instant now) const;
+  // Describes each member, including those of group-members that have never been reached.
+  Result<GroupReport> report(std::string_view name, Instant now) const;
   // Who would be promoted now, and why each other replica not.
   Result<std::vector<CandidateVerdict>> candidates(std::string_view name, Instant now) const;
   // How old this node's data is, in words for an operator who is about to give up what is newer.

@@ -102,6 +102,22 @@ void add_sightings(InstanceFacts& sentinel, std::span<const Sighting> sightings)
   }
 }
 
+LoadSample sample_of(const MonitoredPrimaryFacts& group, WallTime wall) {
+  LoadSample sample{.unix_ms = to_unix_ms(wall)};
+  for (const InstanceFacts& node : group.instances) {
+    if (node.condition == nullptr || !node.connected) continue;
+    if (const auto free = node.condition->disk_free_bytes) {
+      const auto bytes = static_cast<double>(*free);
+      sample.disk_free_bytes = std::min(sample.disk_free_bytes.value_or(bytes), bytes);
+    }
+    if (node.kind != InstanceFacts::Kind::primary || !node.answers) continue;
+    sample.commands_per_second = static_cast<double>(node.condition->commands_per_second);
+    sample.memory_bytes = static_cast<double>(node.condition->used_memory);
+    if (node.probe_rtt) sample.latency_seconds = std::chrono::duration<double>(*node.probe_rtt).count();
+  }
+  return sample;
+}
+
 }  // namespace
 
 FactsCollector::Collection FactsCollector::begin(const Sentinel& core) {
@@ -137,6 +153,18 @@ bool FactsCollector::add_next(Collection& collection, const Sentinel& core, cons
     collection.instances.insert(instance.connected_to);
   }
   group.service = service_of(group, view.service, now, wall);
+  group.tilt = core.tilt_since(now).has_value();
+  group.report = core.report(name, now).value_or(GroupReport());
+  for (const Contact& node : group.report.nodes) {
+    group.addresses[node.address].condition = condition_of_node(node.address, info_of(node.address));
+    collection.instances.insert(node.address);
+  }
+  for (const Contact& sentinel : group.report.sentinels) {
+    group.addresses.try_emplace(sentinel.address);
+    collection.instances.insert(sentinel.address);
+  }
+  group.samples = samples_of(group, now, wall);
+  if (complete_) complete_(group);
   collection.facts.primaries.push_back(std::move(group));
   return !collection.left.empty();
 }
@@ -149,6 +177,7 @@ void FactsCollector::end(Collection& collection, const Sentinel& core, Instant n
   facts.run_id = core.run_id().str();
   if (services_.size() > facts.primaries.size()) {
     std::erase_if(services_, [&](const auto& entry) { return !core.knows(entry.first); });
+    std::erase_if(samples_, [&](const auto& entry) { return !core.knows(entry.first); });
   }
 }
 
@@ -188,6 +217,18 @@ ServiceFacts FactsCollector::service_of(const MonitoredPrimaryFacts& primary, co
   facts.since_unix_ms = known.since_unix_ms;
   if (service.failover_at) facts.failover_unix_ms = to_unix_ms(wall) + count_ms(*service.failover_at - now);
   return facts;
+}
+
+std::shared_ptr<const std::vector<LoadSample>> FactsCollector::samples_of(const MonitoredPrimaryFacts& group,
+                                                                          Instant now, WallTime wall) {
+  constexpr size_t kKept = LoadSample::kKeptFor / LoadSample::kPeriod;
+  Samples& known = samples_[group.name];
+  if (known.all != nullptr && now - known.taken_at < LoadSample::kPeriod) return known.all;
+  std::vector<LoadSample> all;
+  if (known.all != nullptr) all.assign(known.all->begin() + (known.all->size() < kKept ? 0 : 1), known.all->end());
+  all.push_back(sample_of(group, wall));
+  known = {now, std::make_shared<const std::vector<LoadSample>>(std::move(all))};
+  return known.all;
 }
 
 void FactsCollector::keep_conditions(const std::set<Endpoint>& nodes) {

@@ -20,6 +20,9 @@ class FactsCollector {
   // Returns the last INFO of the node at this address; null: none.
   using InfoOf = std::function<const CachedInfo*(const Endpoint&)>;
 
+  // `complete` adds what only the driver knows about a group.
+  explicit FactsCollector(std::function<void(MonitoredPrimaryFacts&)> complete = {}) : complete_(std::move(complete)) {}
+
   // What has been collected so far. Very many groups take long, so that the caller may let others have their turn between
   // two of them.
   struct Collection {
@@ -51,11 +54,21 @@ class FactsCollector {
     int64_t since_unix_ms = 0;  // 0: not looked at yet
   };
 
+  struct Samples {
+    Instant taken_at;
+    std::shared_ptr<const std::vector<LoadSample>> all;
+  };
+
   std::shared_ptr<const metrics::NodeCondition> condition_of_node(const Endpoint& address, const CachedInfo* info);
   ServiceFacts service_of(const MonitoredPrimaryFacts& primary, const WriteService& service, Instant now,
                           WallTime wall);
 
+  std::shared_ptr<const std::vector<LoadSample>> samples_of(const MonitoredPrimaryFacts& group, Instant now,
+                                                            WallTime wall);
+
+  std::function<void(MonitoredPrimaryFacts&)> complete_;
   std::map<Endpoint, Condition> conditions_;
+  std::map<std::string, Samples> samples_;
   std::map<std::string, Service> services_;
 };
 

@@ -80,6 +80,7 @@ void Links::perform(const Effect& effect, bool resolve) {
   if (const auto* request = std::get_if<SendRequest>(&effect)) return send(*request);
   const auto found = links_.find(std::get<CloseLink>(effect).link);
   if (found == links_.end()) return;
+  if (!found->second.up) refused_.erase(found->second.wanted.address);  // The attempt has timed out.
   found->second.link->close();
   links_.erase(found);
 }
@@ -156,13 +157,14 @@ void Links::send(const SendRequest& request) {
 // Without this warning, a sentinel whose ACL omits the command would look like one that has not started.
 void Links::report_member_refusal(const Endpoint& address, const resp::Reply& reply) {
   constexpr size_t kMaxRemembered = 256;
+  constexpr size_t kLongestError = 200;
   if (!reply.is_error()) {
-    member_refusals_.erase(address);
+    member_errors_.erase(address);
     return;
   }
-  if (!reply.text.starts_with("NOPERM") || member_refusals_.contains(address)) return;
-  if (member_refusals_.size() >= kMaxRemembered) member_refusals_.clear();
-  member_refusals_.insert(address);
+  if (member_errors_.size() >= kMaxRemembered) member_errors_.clear();
+  const std::string error(resp::without_arguments(reply.text).substr(0, kLongestError));
+  if (std::exchange(member_errors_[address], error) == error || !error.starts_with("NOPERM")) return;
   log::warning(
       "The sentinel at {}:{} refuses SENTINEL MEMBER with NOPERM, so this sentinel cannot form a group with it. "
       "In its ACL, add +sentinel|member to the user that the sentinels log in with.",
@@ -185,6 +187,7 @@ void Links::on_link_up(net::RespLink& link, const std::string& local_address) {
   const auto found = links_.find(link.tag());
   if (found == links_.end()) return;
   found->second.up = true;
+  refused_.erase(found->second.wanted.address);
   listener_.link_up(link.tag(), local_address);
 }
 
@@ -215,6 +218,11 @@ void Links::on_link_down(net::RespLink& link, const Error& error) {
   const LinkId id = link.tag();
   const auto found = links_.find(id);
   if (found == links_.end()) return;
+  if (error.code == ECONNREFUSED) {
+    refused_.insert(found->second.wanted.address);
+  } else if (!found->second.up) {
+    refused_.erase(found->second.wanted.address);
+  }
   const bool mute = found->second.up && !found->second.answers && (error.code == 0 || error.code == ECONNRESET);
   links_.erase(found);
   listener_.link_down(
@@ -226,6 +234,24 @@ void Links::on_link_push(net::RespLink& link, const resp::Reply& message) {
   listener_.link_hello(link.tag(), message.items[2].text);
 }
 
+void Links::ask_sentinels(const std::string& path, const ApiReader& read) {
+  const net::RespLink::Command command{"SENTINEL", "API", path};
+  for (auto& entry : links_) {
+    Open& open = entry.second;
+    if (!open.wanted.to_sentinel || !open.answers || open.refused || !std::exchange(open.may_ask_api, false)) continue;
+    open.link->send({&command, 1}, [&open, read](std::span<const resp::Reply> replies) {
+      if (replies[0].is_error()) return;
+      open.may_ask_api = true;
+      read(open.wanted.address, replies[0].text);
+    });
+  }
+}
+
+std::string Links::member_error(const Endpoint& address) const {
+  const auto found = member_errors_.find(address);
+  return found == member_errors_.end() ? "" : found->second;
+}
+
 const CachedInfo* Links::cached_info(const Endpoint& address) const {
   const auto found = cache_.find(address);
   return found == cache_.end() ? nullptr : &found->second;
@@ -235,6 +261,7 @@ void Links::keep_cached_info(const std::set<Endpoint>& addresses) {
   const auto unknown = [&](const auto& entry) { return !addresses.contains(entry.first); };
   std::erase_if(cache_, unknown);
   std::erase_if(refusals_, unknown);
+  std::erase_if(refused_, [&](const Endpoint& address) { return !addresses.contains(address); });
 }
 
 }  // namespace holdfast::sentinel

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <boost/asio/io_context.hpp>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -65,6 +66,15 @@ class Links final : private net::RespLink::Handler {
   void retry_logins();
   void close_all();
 
+  // Requests this path of SENTINEL API on each connection to a sentinel, unseen by the core. A sentinel that replies with
+  // an error, as Redis and older versions do, is not asked again on that connection.
+  using ApiReader = std::function<void(const Endpoint& sentinel, std::string_view body)>;
+  void ask_sentinels(const std::string& path, const ApiReader& read);
+
+  // Returns whether the last attempt to connect to this address was refused.
+  bool is_refused(const Endpoint& address) const { return refused_.contains(address); }
+  // Returns the error with which this address replies to SENTINEL MEMBER, or "".
+  std::string member_error(const Endpoint& address) const;
   // The last INFO that the node at this address answered.
   const CachedInfo* cached_info(const Endpoint& address) const;
   // Forgets what all other addresses have said.
@@ -78,6 +88,7 @@ class Links final : private net::RespLink::Handler {
     bool up = false;
     bool answers = false;
     bool refused = false;  // something of the greeting was
+    bool may_ask_api = true;
     access::Login login{};
   };
 
@@ -102,7 +113,8 @@ class Links final : private net::RespLink::Handler {
   std::set<LinkId> wrong_passwords_;  // the links whose login is to be retried
   std::map<Endpoint, CachedInfo> cache_;
   std::map<Endpoint, std::string> refusals_;  // of what goes first on a connection; told once
-  std::set<Endpoint> member_refusals_;        // sentinels whose refusal of SENTINEL MEMBER has been logged
+  std::map<Endpoint, std::string> member_errors_;
+  std::set<Endpoint> refused_;
 };
 
 }  // namespace holdfast::sentinel

@@ -19,6 +19,7 @@
 #include "sentinel/metrics/sentinel_health.h"
 #include "sentinel/model/announced_domain.h"
 #include "sentinel/page/pages.h"
+#include "sentinel/view/group_status.h"
 
 namespace holdfast::sentinel {
 
@@ -37,6 +38,7 @@ constexpr std::chrono::hours kLongestWait{1};  // the timer looks again after th
 constexpr Millis kStall{1};
 constexpr Millis kSettle{500};  // the configuration file lags behind the journal no longer, once all is quiet
 constexpr Millis kSettleRetry{1000};
+constexpr std::string_view kTopologyPath = "/api/v1/topology", kStatusPath = "/api/v1/status";
 
 }  // namespace
 
@@ -72,7 +74,9 @@ SentinelServer::SentinelServer(boost::asio::io_context& io, const Clock& clock, 
       end_timer_(io.get_executor()),
       marker_(io, [this] { core_.marker_arrived(); }),
       record_file_(fs, options_.state_path + ".failovers"),
-      events_(to_unix_ms(clock.wall_now())) {
+      shared_history_(fs, options_.state_path + ".changes"),
+      events_(to_unix_ms(clock.wall_now())),
+      collector_([this](MonitoredPrimaryFacts& group) { complete(group); }) {
   dispatcher_.attach(server_);
   server_.settings = options_.clients;
 }
@@ -99,6 +103,10 @@ Result<> SentinelServer::start() {
     return prepared;
   }
   history_.restore(record_file_.load());
+  shared_history_.load();
+  for (const FailoverRecord& record : history_.all()) {  // Older versions saved only these.
+    if (const auto change = change_in(record)) shared_history_.add(record.primary, *change);
+  }
   http::ServerOptions http_settings = options_.http;
   http_settings.passwords = http_password_file_.passwords();
   auto http = http::Server::start(std::move(http_settings));
@@ -167,6 +175,7 @@ void SentinelServer::end_after(Nanos pause, Instant latest) {
     links_.close_all();
     settle();
     store_.close();
+    shared_history_.save_if_changed();
     for (const uint64_t client : shutdown_clients_) {
       if (const auto* session = server_.find(client)) process::stay_connected_until_exit(session->file_descriptor());
     }
@@ -191,7 +200,10 @@ Result<> SentinelServer::perform(Actions actions) {
   for (const Notice& notice : actions.notices) announce(notice);
   for (FailoverRecord& record : actions.records) keep(std::move(record));
   data_file_.keep(actions.data);
-  if (!actions.notices.empty()) publish_soon();
+  if (!actions.notices.empty()) {
+    publish_soon();
+    shared_history_.expect_news();
+  }
   if (after_failure) (void)perform(std::move(*after_failure));
   if (catching_up_ && !core_.catching_up(clock_.now())) {
     catching_up_ = false;
@@ -294,6 +306,10 @@ int64_t SentinelServer::started_ms(const FailoverRecord& record) const {
 
 void SentinelServer::keep(FailoverRecord record) {
   record.started_unix_ms = started_ms(record);
+  if (auto change = change_in(record)) {
+    name_members(*change, core_.report(record.primary, clock_.now()).value_or(GroupReport()));
+    shared_history_.add(record.primary, std::move(*change));
+  }
   history_.add(std::move(record));
   record_file_.append(history_.all().back(), history_.all());
 }
@@ -364,10 +380,37 @@ void SentinelServer::follow_passwords() {
   links_.retry_logins();
 }
 
+// Another group may have the same name, so only the peers of a group add to its history.
+void SentinelServer::share_history() {
+  shared_history_.save_if_changed();
+  if (core_.current_epoch() == Epoch{} || !shared_history_.take_turn_to_ask(clock_.now())) return;
+  links_.ask_sentinels("changes", [this](const Endpoint& sentinel, std::string_view body) {
+    if (body == shared_history_.text()) return;
+    shared_history_.merge(body, [&](const std::string& group) {
+      const auto instances = core_.instance_summaries(group);
+      return instances && std::ranges::find(*instances, sentinel, &InstanceSummary::connected_to) != instances->end();
+    });
+  });
+}
+
+void SentinelServer::complete(MonitoredPrimaryFacts& group) const {
+  for (auto& [address, facts] : group.addresses) {
+    facts.refuses_connections = links_.is_refused(address);
+    facts.member_error = links_.member_error(address);
+  }
+  for (const auto& [session, proxy] : dispatcher_.proxies()) {
+    if (proxy.group == group.name) group.proxies.push_back({proxy.host, proxy.since_unix_ms});
+  }
+  std::ranges::sort(group.proxies);
+  group.changes = shared_history_.log().of(group.name);
+}
+
 // Nothing that the core decides waits for this.
 void SentinelServer::housekeep() {
   follow_passwords();
   dispatcher_.sample_rates(clock_.now());
+  dispatcher_.forget_silent_proxies(clock_.now());
+  share_history();
   // Without HTTP, the facts are collected only to note when a group's state changes, which can be done less often.
   const Nanos rest = serves_http() ? Nanos(0) : kRestPerGroup * std::ssize(core_.primary_names());
   if (!look_planned_ && clock_.now() >= looked_ + rest) look_soon();
@@ -458,16 +501,19 @@ std::shared_ptr<const SentinelFacts> SentinelServer::look(FactsCollector::Collec
 
 void SentinelServer::publish(const std::shared_ptr<const SentinelFacts>& facts) {
   const auto snapshot = sentinel_snapshot(facts);
+  add_status_api(*snapshot, facts);
   add_pages(*snapshot, facts);
   http_->publish(snapshot);
 }
 
 void SentinelServer::api(std::string_view path, ApiAnswer done) {
   auto request = http::parse_target(fmt::format("/api/v1/{}", path));
-  if (request && request->path == "/api/v1/topology") {
-    if (topology_) return topology_->readers.push_back(std::move(done));
-    topology_ = Topology{.collection = FactsCollector::begin(core_), .groups = {}, .readers = {std::move(done)}};
-    return boost::asio::post(io_.get_executor(), [this] { tell_topology(); });
+  if (request && (request->path == kTopologyPath || request->path == kStatusPath)) {
+    const auto [entry, is_new] = long_replies_.try_emplace(request->path);
+    entry->second.readers.push_back(std::move(done));
+    if (!is_new) return;
+    entry->second.collection = FactsCollector::begin(core_);
+    return boost::asio::post(io_.get_executor(), [this, wanted = request->path] { tell_all_groups(wanted); });
   }
   boost::asio::post(io_.get_executor(), [this, request = std::move(request), done = std::move(done)] {
     done(request ? tell(*request) : fail("ERR Invalid path"));
@@ -475,32 +521,41 @@ void SentinelServer::api(std::string_view path, ApiAnswer done) {
 }
 
 Result<std::string> SentinelServer::tell(http::Request request) {
-  constexpr std::string_view kOneGroup = "/api/v1/masters/";
+  if (request.path == "/api/v1/changes") return shared_history_.text();
   FactsCollector::Collection groups;  // none for the other paths
-  if (request.path.starts_with(kOneGroup)) groups.left = {request.path.substr(kOneGroup.size())};
+  for (const std::string_view prefix : {"/api/v1/masters/", "/api/v1/status/"}) {
+    if (request.path.starts_with(prefix)) groups.left = {request.path.substr(prefix.size())};
+  }
+  const auto facts = look(std::move(groups));
   http::Snapshot snapshot;
-  add_api(snapshot, look(std::move(groups)));
+  add_api(snapshot, facts);
+  add_status_api(snapshot, facts);
   const http::Response response = snapshot.answer(std::move(request));
   if (response.status == 200) return response.body;
   return fail("ERR {}", Json::parse(response.body).at("error").get<std::string>());
 }
 
 // Writes about as many groups as fit into a slice, then lets others have their turn.
-void SentinelServer::tell_topology() {
+void SentinelServer::tell_all_groups(const std::string& path) {
   const Instant started = clock_.now();
-  FactsCollector::Collection& collection = topology_->collection;
-  std::vector<MonitoredPrimaryFacts>& collected = collection.facts.primaries;
+  const int64_t now_unix_ms = to_unix_ms(clock_.wall_now());
+  const bool is_status = path == kStatusPath;
+  LongReply& reply = long_replies_.at(path);
+  std::vector<MonitoredPrimaryFacts>& collected = reply.collection.facts.primaries;
   for (bool more = true; more;) {
-    more = collector_.add_next(collection, core_, infos(), clock_.now(), clock_.wall_now());
-    if (!collected.empty()) add_group(topology_->groups, collected.back());
+    more = collector_.add_next(reply.collection, core_, infos(), clock_.now(), clock_.wall_now());
+    for (const MonitoredPrimaryFacts& group : collected)
+      is_status ? reply.status.add(group, now_unix_ms) : add_group(reply.topology, group);
     collected.clear();
     if (more && clock_.now() - started >= kSlice)
-      return boost::asio::post(io_.get_executor(), [this] { tell_topology(); });
+      return boost::asio::post(io_.get_executor(), [this, path] { tell_all_groups(path); });
   }
-  collector_.end(collection, core_, clock_.now(), clock_.wall_now());
-  const Topology written = *std::exchange(topology_, std::nullopt);
-  const std::string body = topology_text(*with_own(written.collection.facts), written.groups);
-  for (const ApiAnswer& done : written.readers) done(body);
+  collector_.end(reply.collection, core_, clock_.now(), clock_.wall_now());
+  const std::string body =
+      is_status ? reply.status.text(now_unix_ms) : topology_text(*with_own(reply.collection.facts), reply.topology);
+  const std::vector<ApiAnswer> readers = std::move(reply.readers);
+  long_replies_.erase(path);
+  for (const ApiAnswer& done : readers) done(body);
 }
 
 }  // namespace holdfast::sentinel

@@ -33,7 +33,9 @@
 #include "sentinel/io/links.h"
 #include "sentinel/io/record_file.h"
 #include "sentinel/io/script_runner.h"
+#include "sentinel/io/shared_history.h"
 #include "sentinel/state/state_store.h"
+#include "sentinel/view/status_api.h"
 
 namespace holdfast::sentinel {
 
@@ -127,6 +129,8 @@ class SentinelServer final : public Host, private LinkListener {
   void end_after(Nanos pause, Instant latest);
   void housekeep();
   void follow_passwords();
+  void share_history();
+  void complete(MonitoredPrimaryFacts& group) const;
   bool serves_http() const { return http_ != nullptr && options_.http.port != 0; }
   void publish_soon();
   void look_soon();
@@ -137,7 +141,7 @@ class SentinelServer final : public Host, private LinkListener {
   std::shared_ptr<const SentinelFacts> with_own(SentinelFacts collected);
   std::shared_ptr<const SentinelFacts> look(FactsCollector::Collection groups);
   Result<std::string> tell(http::Request request);
-  void tell_topology();
+  void tell_all_groups(const std::string& path);
   void publish(const std::shared_ptr<const SentinelFacts>& facts);
 
   boost::asio::io_context& io_;
@@ -159,6 +163,7 @@ class SentinelServer final : public Host, private LinkListener {
 
   FailoverHistory history_;
   RecordFile record_file_;
+  SharedHistory shared_history_;
   EventLog events_;
   FactsCollector collector_;
   metrics::LatencyHistogram stalls_;
@@ -170,12 +175,14 @@ class SentinelServer final : public Host, private LinkListener {
   std::vector<uint64_t> shutdown_clients_;
   bool catching_up_ = true;
   std::optional<FactsCollector::Collection> collection_;  // under way
-  struct Topology {
+  // A reply about all groups, which is being written in slices.
+  struct LongReply {
     FactsCollector::Collection collection;
-    std::string groups;
-    std::vector<ApiAnswer> readers;
+    std::string topology{};
+    StatusDocument status{};
+    std::vector<ApiAnswer> readers{};
   };
-  std::optional<Topology> topology_;  // being written
+  std::map<std::string, LongReply> long_replies_;  // by path
   bool look_planned_ = false;
   bool look_again_ = false;  // after the one that is under way
   bool settle_planned_ = false;

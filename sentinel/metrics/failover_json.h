@@ -11,6 +11,8 @@ namespace holdfast::sentinel {
 
 using Json = nlohmann::ordered_json;
 
+Json or_null(const auto& value) { return value ? Json(*value) : Json(); }
+
 Json json_of(const Endpoint& address);
 Json json_of(const CandidateVerdict& candidate);
 Json json_of(const FailoverRecord& record);

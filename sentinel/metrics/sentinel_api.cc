@@ -14,8 +14,6 @@ constexpr int kReconnectMs = 500;  // what clients of the event stream are told 
 
 http::Response reply(const Json& body) { return {200, std::string(http::kJson), json_text(body) + "\n"}; }
 
-Json or_null(const auto& value) { return value ? Json(*value) : Json(); }
-
 Json json_of(const metrics::NodeCondition& node) {
   Json json = {
       {"version", node.version},

@@ -6,6 +6,8 @@
 //   /api/v1/history          the last failovers, newest first; ?master=name selects those of one primary
 //   /api/v1/events           the last events as server-sent events. The response ends; clients reconnect, and tell by
 //                            Last-Event-ID what they have seen, as EventSource does
+//
+// sentinel/view/status_api.h adds /api/v1/status.
 #pragma once
 
 #include <memory>

@@ -17,6 +17,8 @@
 #include "common/metrics/node_condition.h"
 #include "common/time/wall_span.h"
 #include "sentinel/model/failover_record.h"
+#include "sentinel/model/group_report.h"
+#include "sentinel/model/primary_change.h"
 #include "sentinel/model/summaries.h"
 
 namespace holdfast::sentinel {
@@ -66,6 +68,28 @@ struct AwaitedFacts {
   uint64_t keys = 0, newest_keys = 0;
 };
 
+// What the connections to the address of a Contact have shown, beyond what the core keeps.
+struct AddressFacts {
+  std::shared_ptr<const metrics::NodeCondition> condition{};  // This is null until a node has replied to INFO.
+  bool refuses_connections = false;
+  std::string member_error{};  // This is the error with which it replies to SENTINEL MEMBER.
+};
+
+struct ConnectedProxy {
+  std::string host;
+  int64_t since_unix_ms = 0;
+  auto operator<=>(const ConnectedProxy&) const = default;
+};
+
+// One point of the page's charts. The values are empty while the primary does not reply.
+struct LoadSample {
+  static constexpr Seconds kPeriod{5}, kKeptFor{600};
+
+  int64_t unix_ms = 0;
+  std::optional<double> commands_per_second{}, latency_seconds{}, memory_bytes{};
+  std::optional<double> disk_free_bytes{};  // This is the least among the nodes.
+};
+
 struct MonitoredPrimaryFacts {
   std::string name;
   Endpoint address;           // the one that clients are told
@@ -90,6 +114,13 @@ struct MonitoredPrimaryFacts {
   std::vector<InstanceFacts> instances;      // the primary itself, its replicas and the other sentinels
   std::vector<CandidateVerdict> candidates;  // who would be promoted now, and why each other replica not
   std::optional<FailoverRecord> failover;    // under way, led by this sentinel
+
+  bool tilt = false;
+  GroupReport report;
+  std::map<Endpoint, AddressFacts> addresses;
+  std::vector<ConnectedProxy> proxies;
+  std::vector<PrimaryChange> changes;                      // The oldest is first.
+  std::shared_ptr<const std::vector<LoadSample>> samples;  // The oldest is first. It may be null.
 };
 
 struct FailoverKey {

@@ -5,11 +5,11 @@
 #include <string_view>
 
 #include "common/page/html.h"
-#include "sentinel/metrics/sentinel_facts.h"
+#include "sentinel/view/group_status.h"
 
 namespace holdfast::sentinel {
 
 // `events` are the oldest first. Those of the sentinel as a whole are shown as well.
-page::Html event_list(std::span<const ToldEvent> events, std::string_view group);
+page::Html event_list(std::span<const ToldEvent> events, std::string_view group, const GroupStatus& status);
 
 }  // namespace holdfast::sentinel

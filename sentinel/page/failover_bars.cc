@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "common/page/words.h"
-#include "sentinel/page/phrases.h"
+#include "sentinel/view/phrases.h"
 
 namespace holdfast::sentinel {
 
@@ -58,24 +58,23 @@ Html bar_of(const std::vector<Stretch>& stretches, Nanos longest) {
   return bar.add("</svg>");
 }
 
-Html headline_of(const FailoverRecord& record) {
-  Html line = page::moment(record.started_unix_ms);
-  const std::string from = record.from.port == 0 ? "no primary" : page::address_text(record.from);
-  if (record.to) {
-    line.add(" <b>{} → {}</b>", from, page::address_text(*record.to));
-  } else {
-    line.add(" <b>{} {}</b>", from, record.result.empty() ? "is being replaced" : "was not replaced");
-  }
-  if (record.unavailable) line.add(" <span>no writes for <b>{}</b></span>", page::span_words(*record.unavailable));
-  const std::string_view result = record.result.empty() ? "under way" : result_phrase(record.result);
-  line.add(" <span class=\"quiet\">{}{}{}</span>", trigger_phrase(record.trigger), result.empty() ? "" : "; ", result);
-  if (!record.reason.empty()) line.add(" <span class=\"quiet\">({})</span>", record.reason);
-  return line;
+Html headline_of(const FailoverRecord& record, const GroupStatus& status) {
+  Html line = html("{} <b>{} ", page::moment(record.started_unix_ms), status.name_at(record.from));
+  record.to ? line.add("→ {}.</b>", status.name_at(*record.to)) : line.add("is being replaced.</b>");
+  if (record.unavailable) line.add(" Writes paused for <b>{}</b>.", page::span_words(*record.unavailable));
+  const bool goes_on = record.result.empty() && !record.phases.empty();
+  const std::string_view result = goes_on ? phase_phrase(record.phases.back().name) : result_phrase(record.result);
+  return line.add(" <span class=\"quiet\">Cause: {}{}{}{}.</span>", trigger_phrase(record.trigger),
+                  record.reason.empty() ? "" : fmt::format(" ({})", record.reason),
+                  result.empty() ? ""
+                  : goes_on      ? ". Now: "
+                                 : ". Result: ",
+                  result);
 }
 
 }  // namespace
 
-Html failover_bars(std::span<const FailoverRecord> records) {
+Html failover_bars(std::span<const FailoverRecord> records, const GroupStatus& status) {
   std::vector<std::vector<Stretch>> all;
   Nanos longest{1};
   for (const FailoverRecord& record : records) {
@@ -84,7 +83,7 @@ Html failover_bars(std::span<const FailoverRecord> records) {
   }
   Html list = html("<ol class=\"failovers\">");
   for (size_t i = 0; i < records.size(); ++i) {
-    list.add("<li><p>{}</p>", headline_of(records[i]));
+    list.add("<li><p>{}</p>", headline_of(records[i], status));
     if (!all[i].empty()) {
       list.add(bar_of(all[i], longest)).add("<ul class=\"phases\">");
       for (const Stretch& stretch : all[i]) {

@@ -7,6 +7,7 @@
 
 #include "common/page/html.h"
 #include "sentinel/model/failover_record.h"
+#include "sentinel/view/group_status.h"
 
 namespace holdfast::sentinel {
 
@@ -20,6 +21,6 @@ struct Stretch {
 std::vector<Stretch> stretches_of(const FailoverRecord& record);
 
 // `records` are the newest first. The bars share one scale.
-page::Html failover_bars(std::span<const FailoverRecord> records);
+page::Html failover_bars(std::span<const FailoverRecord> records, const GroupStatus& status);
 
 }  // namespace holdfast::sentinel

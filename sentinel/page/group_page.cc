@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <vector>
 
-#include "common/page/node_words.h"
+#include "common/base/text.h"
 #include "common/page/words.h"
+#include "sentinel/page/charts.h"
 #include "sentinel/page/event_list.h"
 #include "sentinel/page/failover_bars.h"
-#include "sentinel/page/phrases.h"
+#include "sentinel/page/member_table.h"
 #include "sentinel/page/picture.h"
+#include "sentinel/view/phrases.h"
 
 namespace holdfast::sentinel {
 
@@ -17,7 +19,7 @@ namespace {
 using page::html;
 using page::Html;
 
-constexpr size_t kFailoversShown = 6;
+constexpr size_t kFailoversShown = 3, kChangesShown = 8;
 
 // Who would be promoted now; null: nobody.
 const CandidateVerdict* successor_of(const MonitoredPrimaryFacts& group) {
@@ -25,53 +27,72 @@ const CandidateVerdict* successor_of(const MonitoredPrimaryFacts& group) {
   return chosen == group.candidates.end() ? nullptr : &*chosen;
 }
 
-// How far the failover is that this sentinel leads; else why clients cannot write, or what would happen next.
-std::string explanation(const MonitoredPrimaryFacts& group) {
-  if (group.service.state == "writable") {
-    if (!group.instances.empty() && group.instances.front().troubles.sick) {
-      return "but " + group.instances.front().troubles.state_phrase();
-    }
-    return group.quorum_reachable && successor_of(group) != nullptr ? "" : "but no failover is possible now";
+// The view's sentences put commands in backticks.
+Html with_commands(std::string_view text) {
+  Html shown;
+  bool is_command = false;
+  for (const std::string_view part : split(text, '`')) {
+    is_command ? shown.add("<code>{}</code>", part) : shown.add("{}", part);
+    is_command = !is_command;
   }
-  if (group.failover && !group.failover->phases.empty() && group.service.state == "failing_over") {
-    return std::string(phase_phrase(group.failover->phases.back().name));
-  }
-  if (group.service.state == "failing_over") return "another sentinel leads the failover";
-  return group.service.reason;
+  return shown;
 }
 
-Html now_section(const MonitoredPrimaryFacts& group, int64_t now_unix_ms) {
-  const StateWords state = state_words(group.service);
+Html now_section(const MonitoredPrimaryFacts& group, const GroupStatus& status) {
   Html shown = html(
       "<section class=\"now {}\"><h1 aria-live=\"polite\" aria-atomic=\"true\">{}<span>{}</span> <strong>{}</strong></h1>",
-      group.service.state, state.sign, group.name, state.text);
-  shown.add("<p class=\"since\">{}</p><p class=\"where\"><b>{}</b> <span>{}</span>",
-            page::time_since(group.service.since_unix_ms),
-            group.address.port == 0 ? "no primary" : page::address_text(group.address), explanation(group));
+      name_of(status.health), health_sign(status.health), group.name, name_of(status.health));
+  if (status.health == Health::down)
+    shown.add("<p class=\"since\">{}</p>", page::time_since(group.service.since_unix_ms));
+  shown.add("<p class=\"where\">{}</p><div class=\"advice\">", status.summary);
+  if (!status.outlook.empty()) shown.add("<p class=\"outlook\">{}</p>", status.outlook);
   if (group.service.failover_unix_ms) {
-    shown.add(" <span class=\"next\">a replica takes over {}</span>",
-              page::time_until(*group.service.failover_unix_ms));
+    shown.add("<p class=\"next\">A replica takes over {}.</p>", page::time_until(*group.service.failover_unix_ms));
   }
-  shown.add("</p>");
-  if (group.strict) shown.add("<p class=\"where\">{}</p>", strict_phrase(*group.strict, now_unix_ms));
-  for (const InstanceFacts& node : group.instances) {
-    if (node.kind == InstanceFacts::Kind::primary && node.up && node.condition != nullptr && node.condition->site) {
-      shown.add("<p class=\"where\">{}</p>", node.condition->site->summary());
-    }
+  if (!status.next_step.empty()) shown.add("<p><b>Next step:</b> {}</p>", with_commands(status.next_step));
+  if (status.recovery) shown.add("<p><b>If you recover:</b> {}</p>", status.recovery->loss);
+  if (status.why_no_host_may_stop.empty()) {
+    shown.add("<p>Any one host may be stopped now.</p>");
+  } else if (status.health != Health::down) {
+    shown.add("<p>Do not stop a host now. {}</p>", status.health == Health::healthy ? status.why_no_host_may_stop : "");
+  }
+  for (const std::string& note : status.notes) shown.add("<p>{}</p>", note);
+  return shown.add("</div></section>");
+}
+
+Html history_section(const GroupStatus& status) {
+  Html shown = html("<section><h2>Changes of primary</h2>");
+  if (status.history.empty()) return shown.add("<p class=\"quiet\">There has been none.</p></section>");
+  shown.add("<ol class=\"changes\">");
+  for (size_t i = 0; i < std::min(status.history.size(), kChangesShown); ++i) {
+    shown.add("<li>{}<span>{}</span></li>", page::moment(status.history[i].unix_ms), describe(status.history[i]));
+  }
+  return shown.add("</ol></section>");
+}
+
+Html proxies_section(const MonitoredPrimaryFacts& group, const GroupStatus& status) {
+  Html shown = html("<section><h2>Proxies</h2>");
+  if (group.proxies.empty())
+    return shown.add("<p class=\"quiet\">No proxy is connected to this sentinel.</p></section>");
+  shown.add("<ul class=\"proxies\">");
+  for (const ConnectedProxy& proxy : group.proxies) {
+    shown.add("<li><b>{}</b> has been connected {}.</li>", proxy.host, page::time_since(proxy.since_unix_ms));
+  }
+  shown.add("</ul>");
+  for (const MemberRow& member : status.members) {
+    if (member.role != "primary" || member.condition == nullptr) continue;
+    shown.add("<p class=\"quiet\">The primary serves {} through proxies.</p>",
+              page::count_words(member.condition->proxy_clients, "client"));
   }
   return shown.add("</section>");
 }
 
-Html picture_section(const MonitoredPrimaryFacts& group) {
-  Html lines = missing_lines(group);
-  for (const InstanceFacts& node : group.instances) {
-    for (const std::string& warning : node.troubles.warnings()) {
-      lines.add("<li class=\"warning\"><b>{}</b> {}</li>", page::address_text(node.address), warning);
-    }
-  }
-  Html shown = html("<section><h2>The group</h2>{}", group_picture(group));
-  if (lines.empty()) return shown.add("<p class=\"quiet\">All connections are up.</p></section>");
-  return shown.add("<ul class=\"troubles\">{}</ul></section>", lines);
+Html picture_section(const MonitoredPrimaryFacts& group, const GroupStatus& status) {
+  const Html lines = missing_lines(group, status);
+  Html shown = html("<section><h2>Connections</h2>{}", group_picture(group, status));
+  if (!lines.empty()) return shown.add("<ul class=\"troubles\">{}</ul></section>", lines);
+  if (status.health == Health::healthy) shown.add("<p class=\"quiet\">All connections are up.</p>");
+  return shown.add("</section>");
 }
 
 // Who is waited for, until when, and what it would cost not to.
@@ -89,114 +110,86 @@ Html awaited_lines(const AwaitedFacts& awaited, const std::string& group) {
   return shown;
 }
 
-Html successor_section(const MonitoredPrimaryFacts& group) {
-  Html shown = html("<section><h2>");
-  if (group.service.state == "writable") {
-    shown.add("If {} failed now</h2>", page::address_text(group.address));
-  } else {
-    shown.add("Failover candidates</h2>");
-  }
+Html successor_lines(const MonitoredPrimaryFacts& group, const GroupStatus& status) {
+  Html shown;
   const CandidateVerdict* chosen = successor_of(group);
   if (!group.quorum_reachable) {
-    shown.add("<p class=\"answer bad\">No replica would take over: too few sentinels are up.</p>");
-    if (chosen != nullptr) {
-      shown.add("<p>With enough sentinels, <b>{}</b> would.</p>", page::address_text(chosen->address));
-    }
+    shown.add("<p class=\"answer bad\">No replica would take over, because too few sentinels are up.</p>");
+    if (chosen != nullptr) shown.add("<p>With enough sentinels, <b>{}</b> would.</p>", status.name_at(chosen->address));
   } else if (chosen == nullptr && group.awaited) {
     shown.add(awaited_lines(*group.awaited, group.name));
   } else if (chosen == nullptr) {
     shown.add("<p class=\"answer bad\">No replica could take over.</p>");
   } else {
-    shown.add("<p class=\"answer\"><b>{}</b> would take over.</p>", page::address_text(chosen->address));
+    shown.add("<p class=\"answer\"><b>{}</b> would take over.</p>", status.name_at(chosen->address));
   }
-  if (group.candidates.size() > (chosen == nullptr ? 0 : 1)) {
-    shown.add("<ul class=\"others\">");
-    for (const CandidateVerdict& candidate : group.candidates) {
-      if (candidate.verdict == "chosen") continue;
-      shown.add("<li><b>{}</b> {}</li>", page::address_text(candidate.address), verdict_phrase(candidate.verdict));
-    }
-    shown.add("</ul>");
+  shown.add("<ul class=\"others\">");
+  for (const CandidateVerdict& candidate : group.candidates) {
+    if (candidate.verdict == "chosen") continue;
+    shown.add("<li><b>{}</b> {}.</li>", status.name_at(candidate.address), verdict_phrase(candidate.verdict));
   }
-  return shown.add("</section>");
+  return shown;
 }
 
-Html quorum_section(const SentinelFacts& facts, const MonitoredPrimaryFacts& group) {
-  const int spare = static_cast<int>(group.ok_sentinels) - static_cast<int>(group.votes_needed);
-  Html shown = html("<section><h2>Sentinels</h2><p class=\"answer{}\"><b>{} of {}</b> are up, a failover needs {}",
-                    spare < 0 ? " bad" : "", group.ok_sentinels, group.sentinels, group.votes_needed);
-  if (spare > 0) shown.add(": <b>{}</b> can be lost.</p>", spare);
-  if (spare == 0) shown.add(": <b>none</b> can be lost.</p>");
-  if (spare < 0) shown.add(": <b>no failover is possible.</b></p>");
-  if (facts.tilt) {
-    shown.add(
-        "<p class=\"bad\">This sentinel is in TILT mode and only observes: its process stalled or its"
-        " clock jumped.</p>");
-  }
-  return shown.add("</section>");
-}
-
-Html nodes_section(const MonitoredPrimaryFacts& group) {
+Html successor_section(const MonitoredPrimaryFacts& group, const GroupStatus& status) {
+  if (!status.primary)
+    return html("<section><h2>Failover</h2><p class=\"quiet\">The group has no primary.</p></section>");
   Html shown = html(
-      "<section><h2>Memory and disk</h2><table><thead><tr><th scope=\"col\">Node</th><th scope=\"col\">Memory</th><th "
-      "scope=\"col\">Disk</th></tr></thead><tbody>");
-  for (const InstanceFacts& instance : group.instances) {
-    if (instance.kind == InstanceFacts::Kind::sentinel) continue;
-    shown.add("<tr><th scope=\"row\">{}</th>", page::address_text(instance.address));
-    if (instance.condition == nullptr || !instance.up) {
-      shown.add("<td colspan=\"2\" class=\"quiet\">{}</td></tr>", instance.up ? "not reported yet" : "down");
-    } else {
-      shown.add("<td>{}</td><td>{}</td></tr>", page::memory_words(*instance.condition),
-                page::disk_words(*instance.condition));
-    }
-  }
-  return shown.add("</tbody></table></section>");
+      "<section><h2>{}</h2>{}",
+      status.health == Health::down ? "Failover candidates" : fmt::format("If {} failed now", status.primary->member),
+      successor_lines(group, status));
+  const int spare = static_cast<int>(group.ok_sentinels) - static_cast<int>(group.votes_needed);
+  shown.add("<li><b>{} of {}</b> sentinels are up, and a failover needs {}", group.ok_sentinels, group.sentinels,
+            group.votes_needed);
+  if (spare >= 0) shown.add(", so <b>{}</b> can be lost", spare == 0 ? "none" : std::to_string(spare));
+  shown.add(".</li>");
+  if (group.strict && group.strict->state == "on")
+    shown.add("<li>Every acknowledged write is on {} nodes.</li>", group.strict->copies_of_write);
+  return shown.add("</ul></section>");
 }
 
-Html failovers_section(const SentinelFacts& facts, const MonitoredPrimaryFacts& group) {
+// The phases are this sentinel's own measurements. Lost elections are left to the events.
+Html failovers_section(const SentinelFacts& facts, const MonitoredPrimaryFacts& group, const GroupStatus& status) {
   std::vector<FailoverRecord> records;
-  if (group.failover) records.push_back(*group.failover);
+  if (group.failover && group.failover->from.port != 0) records.push_back(*group.failover);
   if (facts.history != nullptr) {
     for (const FailoverRecord& record : *facts.history) {
-      if (record.primary == group.name && records.size() < kFailoversShown) records.push_back(record);
+      const bool is_change = record.primary == group.name && record.to && record.from.port != 0;
+      if (is_change && records.size() < kFailoversShown) records.push_back(record);
     }
   }
-  Html shown = html("<section><h2>Last failovers</h2>");
-  if (records.empty()) return shown.add("<p class=\"quiet\">None so far.</p></section>");
-  return shown.add("{}</section>", failover_bars(records));
+  if (records.empty()) return {};
+  return html("<section><h2>Failovers as this sentinel timed them</h2>{}</section>", failover_bars(records, status));
 }
 
-Html events_section(const SentinelFacts& facts, const MonitoredPrimaryFacts& group) {
-  Html shown = html("<section><h2>Events</h2>");
-  if (facts.events != nullptr) shown.add(event_list(*facts.events, group.name));
+Html events_section(const SentinelFacts& facts, const MonitoredPrimaryFacts& group, const GroupStatus& status) {
+  Html shown = html("<section><h2>Events on this sentinel</h2>");
+  if (facts.events != nullptr) shown.add(event_list(*facts.events, group.name, status));
   return shown.add("</section>");
 }
 
 Html foot(const SentinelFacts& facts, const MonitoredPrimaryFacts& group) {
   Html shown = html("<footer>");
   if (facts.primaries.size() > 1) shown.add("<a href=\"./\">All groups</a> ");
-  return shown.add("<span>As sentinel {} sees it.</span> <a href=\"api/v1/masters/{}\">As JSON</a></footer>",
+  return shown.add("<span>This is the view of sentinel {}.</span> <a href=\"api/v1/status/{}\">JSON</a></footer>",
                    facts.run_id, page::url_text(group.name));
 }
 
 }  // namespace
 
-StateWords state_words(const ServiceFacts& service) {
-  if (service.state == "writable") return {"writable", page::sign(page::Sign::well)};
-  if (service.state == "failing_over") return {"failing over", page::sign(page::Sign::moving)};
-  if (service.state == "unknown") return {"unknown", page::sign(page::Sign::moving)};
-  return {"NOT WRITABLE", page::sign(page::Sign::bad)};
-}
-
 page::Page group_page(const SentinelFacts& facts, const MonitoredPrimaryFacts& group) {
-  return {.title = fmt::format("{}: {}", group.name, state_words(group.service).text),
+  const GroupStatus status = status_of(group, facts.now_unix_ms);
+  return {.title = fmt::format("{}: {}", group.name, name_of(status.health)),
           .live = "live?group=" + page::url_text(group.name),
-          .sections = {{"now", now_section(group, facts.now_unix_ms)},
-                       {"group", picture_section(group)},
-                       {"successor", successor_section(group)},
-                       {"quorum", quorum_section(facts, group)},
-                       {"nodes", nodes_section(group)},
-                       {"failovers", failovers_section(facts, group)},
-                       {"events", events_section(facts, group)},
+          .sections = {{"now", now_section(group, status)},
+                       {"members", html("<section><h2>Members</h2>{}</section>", member_table(status))},
+                       {"charts", group.samples != nullptr ? load_charts(*group.samples) : Html()},
+                       {"history", history_section(status)},
+                       {"proxies", proxies_section(group, status)},
+                       {"group", picture_section(group, status)},
+                       {"successor", successor_section(group, status)},
+                       {"failovers", failovers_section(facts, group, status)},
+                       {"events", events_section(facts, group, status)},
                        {"foot", foot(facts, group)}}};
 }
 

@@ -5,7 +5,7 @@
 
 #include "common/page/node_words.h"
 #include "common/page/words.h"
-#include "sentinel/page/phrases.h"
+#include "sentinel/view/phrases.h"
 
 namespace holdfast::sentinel {
 
@@ -33,8 +33,11 @@ Layout layout_of(const MonitoredPrimaryFacts& group) {
   Layout layout;
   layout.sentinels.push_back({nullptr, 0});
   for (const InstanceFacts& instance : group.instances) {
+    if (instance.address.port == 0) continue;  // A joined group has no primary yet.
     (instance.kind == InstanceFacts::Kind::sentinel ? layout.sentinels : layout.nodes).push_back({&instance, 0});
   }
+  std::ranges::sort(layout.sentinels.begin() + 1, layout.sentinels.end(), {},
+                    [](const Box& box) { return box.instance->address; });
   const size_t rows = std::max(layout.sentinels.size(), layout.nodes.size());
   layout.height = static_cast<int>(rows) * kRow;
   for (auto* column : {&layout.sentinels, &layout.nodes}) {
@@ -49,8 +52,7 @@ Layout layout_of(const MonitoredPrimaryFacts& group) {
 }
 
 // Long addresses keep their end, which tells them apart.
-std::string short_name(const Endpoint& address) {
-  const std::string name = page::address_text(address);
+std::string short_name(const std::string& name) {
   return name.size() <= kNameRoom ? name : "…" + name.substr(name.size() - kNameRoom + 1);
 }
 
@@ -77,7 +79,12 @@ std::string state_of(const InstanceFacts& instance) {
   return "replica, " + page::lag_words(instance.lag_bytes.value_or(0));
 }
 
-Html box_of(const Box& box, int x) {
+std::string name_of_sentinel(const InstanceFacts& sentinel, const GroupStatus& status) {
+  const std::string name = status.name_at(sentinel.address);
+  return name == page::address_text(sentinel.address) ? name : "The sentinel of " + name;
+}
+
+Html box_of(const Box& box, int x, const GroupStatus& status) {
   const bool sentinel = box.instance == nullptr || box.instance->kind == InstanceFacts::Kind::sentinel;
   const bool primary = !sentinel && box.instance->kind == InstanceFacts::Kind::primary;
   const bool well = box.instance == nullptr || is_well(*box.instance);
@@ -92,7 +99,7 @@ Html box_of(const Box& box, int x) {
   drawn.add("<rect x=\"{}\" y=\"{}\" width=\"{}\" height=\"{}\" rx=\"{}\"/>", x, top, kBoxWidth, kBoxHeight,
             sentinel ? kBoxHeight / 2 : 5);
   drawn.add("<text x=\"{}\" y=\"{}\" class=\"name\">{}</text>", middle, box.y - 3,
-            box.instance == nullptr ? "this sentinel" : short_name(box.instance->address));
+            box.instance == nullptr ? "this sentinel" : short_name(status.name_at(box.instance->address)));
   drawn.add("<text x=\"{}\" y=\"{}\">{}</text></g>", middle, box.y + 12,
             box.instance == nullptr ? "watches" : state_of(*box.instance));
   return drawn;
@@ -123,16 +130,16 @@ bool follows(const InstanceFacts& replica, const InstanceFacts& primary) {
 
 }  // namespace
 
-Html group_picture(const MonitoredPrimaryFacts& group) {
+Html group_picture(const MonitoredPrimaryFacts& group, const GroupStatus& status) {
   const Layout layout = layout_of(group);
   Html drawn = html(
-      "<svg class=\"picture\" viewBox=\"0 0 {} {}\" role=\"img\" aria-label=\"{}, {}, {}\"><defs>"
+      "<svg class=\"picture\" viewBox=\"0 0 {} {}\" role=\"img\" aria-label=\"{} and {}\"><defs>"
       "<marker id=\"tip\" viewBox=\"0 0 6 6\" refX=\"6\" refY=\"3\" markerWidth=\"7\" markerHeight=\"7\" "
       "markerUnits=\"userSpaceOnUse\" orient=\"auto\"><path d=\"M0 0L6 3L0 6z\"/></marker>"
       "<marker id=\"end\" viewBox=\"0 0 6 6\" refX=\"6\" refY=\"3\" markerWidth=\"9\" markerHeight=\"9\" "
       "markerUnits=\"userSpaceOnUse\" orient=\"auto\"><path class=\"data\" d=\"M0 0L6 3L0 6z\"/></marker></defs>",
-      kWidth, layout.height, page::count_words(layout.sentinels.size(), "sentinel"), "1 primary",
-      page::count_words(layout.nodes.empty() ? 0 : layout.nodes.size() - 1, "replica"));
+      kWidth, layout.height, page::count_words(layout.sentinels.size(), "sentinel"),
+      page::count_words(layout.nodes.size(), "node"));
   const int this_one = layout.sentinels.front().y;
   for (const Box& sentinel : layout.sentinels) {
     for (const Box& node : layout.nodes) {
@@ -145,30 +152,25 @@ Html group_picture(const MonitoredPrimaryFacts& group) {
     if (sentinel.instance->sees_this == true) drawn.add(talk(sentinel.y + 7, this_one + 7, 5));
   }
   for (const Box& node : layout.nodes) {
-    if (node.instance->kind == InstanceFacts::Kind::replica &&
-        follows(*node.instance, *layout.nodes.front().instance)) {
+    if (node.instance->kind == InstanceFacts::Kind::replica && status.primary &&
+        follows(*node.instance, group.instances.front())) {
       drawn.add(replication(layout.nodes.front().y, node.y));
     }
   }
-  for (const Box& box : layout.sentinels) drawn.add(box_of(box, kLeft));
-  for (const Box& box : layout.nodes) drawn.add(box_of(box, kRight));
+  for (const Box& box : layout.sentinels) drawn.add(box_of(box, kLeft, status));
+  for (const Box& box : layout.nodes) drawn.add(box_of(box, kRight, status));
   return drawn.add("</svg>");
 }
 
-Html missing_lines(const MonitoredPrimaryFacts& group) {
+Html missing_lines(const MonitoredPrimaryFacts& group, const GroupStatus& status) {
   const Layout layout = layout_of(group);
   Html list;
-  const auto name_of = [](const Box& sentinel) {
-    return sentinel.instance == nullptr ? "This sentinel" : page::address_text(sentinel.instance->address);
+  const auto name_of = [&](const Box& sentinel) {
+    return sentinel.instance == nullptr ? "This sentinel" : name_of_sentinel(*sentinel.instance, status);
   };
-  for (const InstanceFacts& instance : group.instances) {
-    if (instance.refusal.empty()) continue;
-    list.add("<li>{} {}: {}.</li>", refusal_phrase(instance.refusal).heading, page::address_text(instance.address),
-             instance.refusal);
-  }
   for (const Box& node : layout.nodes) {
     const auto sees = [&](const Box& sentinel) { return reaches(sentinel.instance, *node.instance); };
-    const std::string address = page::address_text(node.instance->address);
+    const std::string address = status.name_at(node.instance->address);
     if (std::ranges::all_of(layout.sentinels, [&](const Box& each) { return sees(each) == false; })) {
       list.add("<li>No sentinel can reach {}.</li>", address);
       continue;
@@ -180,10 +182,6 @@ Html missing_lines(const MonitoredPrimaryFacts& group) {
     }
     for (const Box& sentinel : layout.sentinels) {
       if (sees(sentinel) == false) list.add("<li>{} cannot reach {}.</li>", name_of(sentinel), address);
-    }
-    if (node.instance->kind == InstanceFacts::Kind::replica && is_well(*node.instance) &&
-        is_well(*layout.nodes.front().instance) && !follows(*node.instance, *layout.nodes.front().instance)) {
-      list.add("<li>{} is not connected to its primary.</li>", address);
     }
   }
   for (const Box& sentinel : layout.sentinels) {

@@ -3,12 +3,12 @@
 #pragma once
 
 #include "common/page/html.h"
-#include "sentinel/metrics/sentinel_facts.h"
+#include "sentinel/view/group_status.h"
 
 namespace holdfast::sentinel {
 
-page::Html group_picture(const MonitoredPrimaryFacts& group);
+page::Html group_picture(const MonitoredPrimaryFacts& group, const GroupStatus& status);
 // What the picture shows as missing, in sentences; one list element each.
-page::Html missing_lines(const MonitoredPrimaryFacts& group);
+page::Html missing_lines(const MonitoredPrimaryFacts& group, const GroupStatus& status);
 
 }  // namespace holdfast::sentinel

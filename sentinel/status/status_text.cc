@@ -1,15 +1,12 @@
 #include "sentinel/status/status_text.h"
 
-#include <time.h>
-
 #include <algorithm>
-#include <array>
 #include <map>
 
 #include "common/page/words.h"
 #include "sentinel/page/failover_bars.h"
-#include "sentinel/page/phrases.h"
 #include "sentinel/status/terminal_text.h"
+#include "sentinel/view/phrases.h"
 
 namespace holdfast::sentinel {
 
@@ -36,14 +33,6 @@ const Json& find(const Json& json, const char* field) {
 
 std::string percent_of(const Json& share) {
   return share.is_number() ? fmt::format(" {:.0f} %", share.get<double>() * 100) : "";
-}
-
-std::string time_text(int64_t unix_ms) {
-  const time_t seconds = static_cast<time_t>(unix_ms / 1000);
-  tm local{};
-  std::array<char, 32> text{};
-  if (::localtime_r(&seconds, &local) == nullptr) return "";
-  return {text.data(), ::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S", &local)};
 }
 
 std::string for_how_long(const Json& service, const StatusView& view) {
@@ -262,7 +251,7 @@ std::string successor_text(const Json& group, const StatusView& view) {
 std::string failover_text(const Json& json, const StatusView& view, bool with_group) {
   const auto record = record_of(json.dump());
   if (!record) return "";
-  std::string text = time_text(record->started_unix_ms) + "  ";
+  std::string text = local_time_text(record->started_unix_ms) + "  ";
   if (with_group) text += shortened(printable(record->primary), view.width == 0 ? 0 : kNameWidth) + "  ";
   text += record->from.port == 0 ? "no primary" : printable(page::address_text(record->from));
   const bool goes_on = record->result.empty();

@@ -1,8 +1,12 @@
 #include "sentinel/status/terminal_text.h"
 
 #include <fmt/format.h>
+#include <time.h>
 
 #include <algorithm>
+#include <array>
+
+#include "common/base/text.h"
 
 namespace holdfast::sentinel {
 
@@ -103,6 +107,33 @@ std::string paragraph(const std::vector<std::string>& phrases, size_t indent, si
     used += length - 1;
   }
   return text + '\n';
+}
+
+std::string wrapped(std::string_view text, size_t first_indent, size_t indent, size_t width) {
+  std::string lines(first_indent, ' ');
+  size_t used = first_indent;
+  bool is_first = true;
+  for (const std::string_view word : split(text, ' ')) {
+    if (!is_first && width > 0 && used + 1 + width_of(word) > width) {
+      lines.append("\n").append(indent, ' ');
+      used = indent;
+    } else if (!is_first) {
+      lines += ' ';
+      ++used;
+    }
+    lines += word;
+    used += width_of(word);
+    is_first = false;
+  }
+  return lines + '\n';
+}
+
+std::string local_time_text(int64_t unix_ms) {
+  const time_t seconds = static_cast<time_t>(unix_ms / 1000);
+  tm local{};
+  std::array<char, 32> text{};
+  if (::localtime_r(&seconds, &local) == nullptr) return "";
+  return {text.data(), ::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S", &local)};
 }
 
 std::string shortened(std::string text, size_t width) {

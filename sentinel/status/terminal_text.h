@@ -1,4 +1,4 @@
-// Text for a terminal: names made harmless, colours, columns. Pure.
+// Text for a terminal: names made harmless, colours, columns. Pure, except for the time zone.
 #pragma once
 
 #include <cstdint>
@@ -34,6 +34,11 @@ class Table {
 
 // Joins phrases by ", " into lines of at most `width` characters (0: one line), each after `indent` spaces.
 std::string paragraph(const std::vector<std::string>& phrases, size_t indent, size_t width);
+
+// Breaks sentences into lines of at most `width` characters (0: one line). The first line has its own indentation.
+std::string wrapped(std::string_view text, size_t first_indent, size_t indent, size_t width);
+
+std::string local_time_text(int64_t unix_ms);
 
 // Returns the text cut to `width` characters, with "..." at its end if it was longer. 0: not cut.
 std::string shortened(std::string text, size_t width);

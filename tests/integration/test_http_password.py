@@ -23,7 +23,8 @@ OLD, NEW = "the-old-password", "the new: pässword"
 EVERYWHERE = ("/", "/live", "/metrics", "/page.css", "/page.js", "/page.svg", "/unknown")
 PROTECTED = {
     "node": EVERYWHERE,
-    "sentinel": (*EVERYWHERE, "/?group=shop", "/api/v1/topology", "/api/v1/masters/shop", "/api/v1/history", "/api/v1/events"),
+    "sentinel": (*EVERYWHERE, "/?group=shop", "/api/v1/topology", "/api/v1/masters/shop", "/api/v1/history", "/api/v1/events",
+                 "/api/v1/status", "/api/v1/status/shop"),
     "proxy": EVERYWHERE,
 }
 HEALTH_CHECKS = {

@@ -1,6 +1,7 @@
 """The live page in Debian's Chromium: before, during and after a failover, with 200 pages open beside it."""
 
 import json
+import os
 import re
 import selectors
 import socket
@@ -9,9 +10,11 @@ import threading
 import time
 
 import pytest
+from selenium.webdriver import Chrome
 
 from browser import browser
-from harness import BIN, ROOT, SLOW, Group, poll, time_limit
+from harness import BIN, ROOT, SLOW, Group, Workspace, free_port, poll, time_limit
+from named_group import NamedGroup
 from test_prometheus import fetch
 
 pytestmark = pytest.mark.ours
@@ -100,7 +103,7 @@ def test_the_page_follows_a_failover_within_a_second(space):
         followers = Followers(sentinel.http_port, "/live", FOLLOWERS)
         try:
             poll(lambda: all(b'"part":"now"' in text for text in followers.received), 10, "every page has its content")
-            poll(lambda: text_of(page, ".now strong") == "writable", 15, "the page says writable")
+            poll(lambda: text_of(page, ".now strong") == "healthy", 15, "the page says healthy")
             assert text_of(page, ".now h1 span") == NAME
             assert page.execute_script("return document.querySelectorAll('h1 b').length") == 0
             assert f"127.0.0.1:{group.primary.port}" in text_of(page, ".where")
@@ -112,8 +115,8 @@ def test_the_page_follows_a_failover_within_a_second(space):
             poll(lambda: group.address_by(sentinel) != group.primary.address, 10, "a new primary")
             switched = time.time()
             new = "%s:%d" % group.address_by(sentinel)
-            told_of_it = poll(lambda: said_at(page, ["writable"], new), 10, "the page tells of the new primary")
-            told_of_fault = said_at(page, ["NOT WRITABLE", "failing over"])
+            told_of_it = poll(lambda: said_at(page, ["degraded"], f"{new} is the primary"), 10, "the page tells of the new primary")
+            told_of_fault = said_at(page, ["down"])
             assert told_of_fault
             time_limit(told_of_fault - killed < SLOW and told_of_it - switched < SLOW)
             poll(lambda: f"→ {new}" in text_of(page, ".failovers"), 15, "the page shows the failover")
@@ -133,22 +136,82 @@ def test_the_page_says_when_somebody_takes_over_and_what_it_does_not_know(space)
     sentinel = group.sentinels[0]
     with browser() as page:
         page.get(f"http://127.0.0.1:{sentinel.http_port}/")
-        poll(lambda: text_of(page, ".now strong") == "writable", 15, "the page says writable")
+        poll(lambda: text_of(page, ".now strong") == "healthy", 15, "the page says healthy")
         sentinel.kill()
         poll(lambda: text_of(page, ".now strong") == "unknown", 20, "a page without its sentinel vouches for nothing")
         assert re.fullmatch(r"since \d+:\d\d:\d\d.*", text_of(page, ".now .since"))
         space.sentinel(sentinel.name, port=sentinel.port)
-        poll(lambda: text_of(page, ".now strong") == "writable", 20, "the sentinel is back")
-        poll(lambda: text_of(page, ".now .since").startswith("for "), 20, "and what it says is shown")
+        poll(lambda: text_of(page, ".now strong") == "healthy", 20, "the sentinel is back")
+        poll(lambda: "Last known" not in text_of(page, ".now") and "may be stopped" in text_of(page, ".advice"), 20, "and what it says is shown")
 
         group.primary.kill()
-        poll(lambda: re.fullmatch(r"a replica takes over in \d+(\.\d)? s", text_of(page, ".now .next")), 10, "the page says when")
+        poll(lambda: re.fullmatch(r"A replica takes over in \d+(\.\d)? s\.", text_of(page, ".now .next")), 10, "the page says when")
         status = subprocess.run([BIN / "holdfast-sentinel", "--status", f"127.0.0.1:{sentinel.port}"], capture_output=True, text=True,
                                 check=False)
         assert status.returncode == 1 and re.search(r"NOT WRITABLE for .*; a replica takes over in \d+", status.stdout), status
         assert re.search(rf"127.0.0.1:{group.primary.port} +primary +no reply", status.stdout), status.stdout
         metrics = fetch(sentinel.http_port, "/metrics")[1]
         assert 'holdfast_group_writable{master_name="myprimary"} 0' in metrics
+
+
+def check_both_widths(page: Chrome, name: str) -> None:
+    """Checks that nothing is wider than a desktop's or a phone's screen. HOLDFAST_SCREENSHOTS names a directory for pictures."""
+    for width in (1280, 360):
+        metrics = {"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": False}
+        page.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", metrics)
+        assert page.execute_script("return document.documentElement.scrollWidth") <= width
+        assert "0.0.0.0" not in page.page_source
+        if folder := os.environ.get("HOLDFAST_SCREENSHOTS"):
+            height = page.execute_script("return document.body.scrollHeight")
+            page.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", metrics | {"height": height})
+            page.save_screenshot(f"{folder}/{name}-{width}.png")
+
+
+def test_the_page_shows_a_group_that_is_healthy_degraded_and_down(space: Workspace) -> None:
+    group = NamedGroup(space, http=True)
+    first, second, third = group.members
+    first.start(), second.start()
+    with browser() as page:
+
+        def wait_text(selector: str, text: str) -> None:
+            poll(lambda: text in text_of(page, selector), 40, f"{selector} says {text}", 0.1)
+
+        page.get(f"http://{first.host}:{group.http_ports['sentinel']}/")
+        wait_text(".now", "The group will start by itself when db3 is back.")
+        assert text_of(page, ".now strong") == "down"
+        wait_text(".members tbody.down", "refuses connections")
+        check_both_widths(page, "new")
+
+        third.start()
+        primary = group.wait_settled()
+        group.start_proxy("127.0.1.9", free_port())
+        wait_text(".now", "Any one host may be stopped now.")
+        wait_text("#proxies", "127.0.1.9 has been connected")
+        wait_text("#history", f"{primary.name} became the first primary.")
+        poll(lambda: len(page.find_elements("css selector", ".charts figure:has(.line)")) == 4, 40, "each chart has a line", 0.2)
+        links = page.execute_script("return [...document.querySelectorAll('.members a')].map((link) => link.href)")
+        assert links == [f"http://{name}:{group.http_ports['node']}/" for name in group.entries]
+        assert text_of(page, ".now strong") == "healthy"
+        check_both_widths(page, "healthy")
+
+        lost, last = (member for member in reversed(group.members) if member is not primary)
+        lost.node.kill()
+        wait_text(".now", f"but {lost.name} has a problem")
+        assert text_of(page, ".now strong") == "degraded"
+        check_both_widths(page, "degraded")
+
+        last.node.kill()
+        wait_text(".now", "one more failure would stop the group")
+        primary.node.kill()
+        lost.start(["node"])
+        wait_text(".now code", "holdfast recover")
+        assert text_of(page, ".now strong") == "down"
+        check_both_widths(page, "down")
+
+        page.get(f"http://{lost.host}:{group.http_ports['node']}/")
+        wait_text(".now", f"on {socket.gethostname()}, port {lost.ports['node']}, in the group shop.")
+        check_both_widths(page, "node")
+        assert not [entry for entry in page.get_log("browser") if entry["level"] == "SEVERE"]
 
 
 def test_the_script_passes_the_type_checker():

@@ -158,6 +158,8 @@ void server_section(InfoWriter& out, Node& node, const ProcessFacts& facts) {
   if (facts.shutdown_in) out.field("shutdown_in_milliseconds", facts.shutdown_in->count());
   out.field("holdfast_version", holdfast_version());
   out.field("holdfast_commit", build_commit());
+  out.field("http_port", option_value(node, "http-port"));
+  out.field("http_tls", option_value(node, "http-tls"));
   compared_settings(out, node);
 }
 

@@ -93,6 +93,7 @@ void PersistenceDriver::tick() {
   context_.kept_data.report_given_way();
   context_.seal.settle(aof_.file());
   restorer_.tick();
+  measure_disk();
   if (context_.snapshots->running() || context_.node->loading() || context_.node->in_transaction()) return;
   if (!aof_.file().between_folders()) context_.claims.release_old();
   const Instant now = context_.clock.now();
@@ -144,7 +145,17 @@ bool PersistenceDriver::finish(bool save_data, bool force, LastBase last_base) {
 
 // --- Loading ---
 
+void PersistenceDriver::measure_disk() {
+  constexpr Seconds kPeriod{1};
+  const Instant now = context_.clock.now();
+  if (now < next_disk_measurement_) return;
+  next_disk_measurement_ = now + kPeriod;
+  const auto space = context_.files.space(".");
+  disk_free_bytes_ = space ? std::optional(space->available) : std::nullopt;
+}
+
 Result<> PersistenceDriver::load() {
+  measure_disk();
   remove_stale_temporaries(context_.files, ".");
   context_.kept_data.refresh();
   kept_data_refreshed_ = context_.clock.now();
@@ -367,6 +378,7 @@ std::string PersistenceDriver::info() const {
   line("aof_last_write_status", aof.failed() ? "err" : "ok");
   line("aof_last_cow_size", rdb.last_copied_bytes);
   const KeptData::Facts& kept = context_.kept_data.facts();
+  if (disk_free_bytes_) line("disk_free_bytes", *disk_free_bytes_);
   line("kept_data_files", kept.files);
   line("kept_data_bytes", kept.bytes);
   line("kept_data_added", kept.added);

@@ -87,6 +87,7 @@ class PersistenceDriver final : public PersistenceControl {
  private:
   Result<> claim_files();  // those that the options name now
   Result<> stop_site_for_reload();
+  void measure_disk();
   Result<> load_rdb();
   Result<bool> replay_aof();  // returns false if there is no AOF
   Result<> load_aof();
@@ -100,6 +101,8 @@ class PersistenceDriver final : public PersistenceControl {
   DatasetRestorer restorer_;
   const std::optional<std::string> save_refusal_;  // the error for stop-writes-on-bgsave-error
   Instant kept_data_refreshed_;
+  Instant next_disk_measurement_;
+  std::optional<uint64_t> disk_free_bytes_;
   std::optional<ReplicationPosition> loaded_position_;
   std::optional<RunId> loaded_history_;
   bool found_damage_ = false;

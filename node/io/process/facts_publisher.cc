@@ -1,5 +1,7 @@
 #include "node/io/process/facts_publisher.h"
 
+#include <boost/asio/ip/host_name.hpp>
+
 #include "common/quorum/majority.h"
 #include "node/cluster/core/reports.h"
 #include "node/commands/server/info.h"
@@ -41,6 +43,8 @@ void FactsPublisher::publish(http::Server& http, bool started, bool stopping) {
   const std::string_view everything[] = {"everything"};
   facts->info = info_text(from_.node, everything);
   facts->group = from_.options.replication.group_name;
+  boost::system::error_code ignored;
+  facts->host_name = boost::asio::ip::host_name(ignored);
   facts->databases = from_.node.keys().database_count();
   if (const ClusterControl* cluster = from_.node.cluster(); cluster != nullptr) {
     facts->info += cluster::info_text(cluster->cluster());

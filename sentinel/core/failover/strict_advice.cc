@@ -42,54 +42,69 @@ const Node* newest_reachable_member(const MonitoredPrimary& p) {
   return newest == members.end() ? nullptr : *newest;
 }
 
+bool accepts_loss_for(const MonitoredPrimary& p, const Node& node) {
+  return Failovers::check_strict_order(p, ElectionCause::accepted_loss, {.target = node.address, .accepts_loss = true})
+      .has_value();
+}
+
 // Returns "" if the command would be refused. It names no node if the one with the newest data is unknown.
 std::string accept_loss_command(const MonitoredPrimary& p) {
-  const auto is_accepted = [&](const Node& node) {
-    return Failovers::check_strict_order(p, ElectionCause::accepted_loss,
-                                         {.target = node.address, .accepts_loss = true})
-        .has_value();
-  };
   const Node* newest = newest_reachable_member(p);
-  bool is_possible = newest != nullptr && is_accepted(*newest);
-  if (newest == nullptr) for_each_member(p, [&](const Node& node) { is_possible |= is_accepted(node); });
+  bool is_possible = newest != nullptr && accepts_loss_for(p, *newest);
+  if (newest == nullptr) for_each_member(p, [&](const Node& node) { is_possible |= accepts_loss_for(p, node); });
   if (!is_possible) return "";
   const std::string target =
       newest == nullptr ? "ip port" : fmt::format("{} {}", newest->address.host, newest->address.port);
   return fmt::format("SENTINEL FAILOVER {} TO {} ACCEPT-LOSS", p.name, target);
 }
 
-std::string outlook_of(const MonitoredPrimary& p, Instant now) {
+StrictOutlook outlook_of(const MonitoredPrimary& p, Instant now) {
+  using enum Recovers;
   const GroupRecord* record = newest_known_record(p);
   const auto recovery = record != nullptr ? recovery_of(p, *record) : std::nullopt;
   if (recovery && recovery->time > now) {
     const auto seconds = std::chrono::ceil<Seconds>(*recovery->time - now).count();
     if (has_all_nodes(p)) {
-      return fmt::format(
-          "The group recovers by itself in {} s, without the data of a node whose files were changed or which runs an older version",
-          seconds);
+      return {
+          by_itself,
+          fmt::format(
+              "The group recovers by itself in {} s, without the data of a node whose files were changed or which runs an older version",
+              seconds)};
     }
-    return fmt::format(
-        "The group recovers by itself when the other voters are back, or in {} s without their last writes", seconds);
+    return {
+        by_itself,
+        fmt::format("The group recovers by itself when the other voters are back, or in {} s without their last writes",
+                    seconds)};
   }
   if (recovery && recovery->has_majority && !p.settings.auto_accept_loss) {
-    return "The group does not recover by itself from nodes that have lost their votes, because auto-accept-loss is off";
+    return {
+        needs_operator,
+        "The group does not recover by itself from nodes that have lost their votes, because auto-accept-loss is off"};
   }
   if (recovery && !recovery->time && has_all_nodes(p)) {
-    return "The group does not recover by itself, because too few of its nodes have the data files of a voter";
+    return {needs_operator,
+            "The group does not recover by itself, because too few of its nodes have the data files of a voter"};
   }
   if (has_all_nodes(p) && p.usable_sentinels() == p.voters() && !missing_to_rebuild(p).empty() &&
       (record == nullptr || !Roster(p).may_save(*record))) {
-    return "The group does not recover by itself, because most of its sentinels have lost their files";
+    return {needs_operator,
+            "The group does not recover by itself, because most of its sentinels have lost their files"};
   }
-  return "The group recovers by itself when the missing nodes and sentinels are back with their files";
+  return {when_members_return,
+          "The group recovers by itself when the missing nodes and sentinels are back with their files"};
 }
+
+bool is_blocked_before_first_record(const MonitoredPrimary& p) {
+  return begins_strict_mode(p) && p.node->info.obstructed && p.usable_sentinels() < p.voters();
+}
+
+constexpr std::string_view kWithoutStrictMode =
+    "Start the missing sentinels, or serve without strict mode by running CONFIG SET strict-mode no on the primary";
 
 }  // namespace
 
 std::string strict_advice(const MonitoredPrimary& p, Instant now) {
-  if (begins_strict_mode(p) && p.node->info.obstructed && p.usable_sentinels() < p.voters()) {
-    return "Start the missing sentinels, or serve without strict mode by running CONFIG SET strict-mode no on the primary";
-  }
+  if (is_blocked_before_first_record(p)) return std::string(kWithoutStrictMode);
   if (!is_protected(p) || begins_strict_mode(p)) return "";
   const bool serves = is_serving_primary(*p.node);
   if (!serves && has_loading_member(p)) return "The sentinels are waiting for a node to load its data";
@@ -99,11 +114,29 @@ std::string strict_advice(const MonitoredPrimary& p, Instant now) {
     return "Start the missing members. If they are gone for good, confirm the primary, which loses no write: " +
            command;
   }
-  if (command.empty()) return outlook_of(p, now);
+  if (command.empty()) return outlook_of(p, now).sentence;
   return fmt::format(
       "{}. To continue now, promote the reachable node with the newest data, which discards any writes that it is "
       "missing: {}",
-      outlook_of(p, now), command);
+      outlook_of(p, now).sentence, command);
+}
+
+StrictOutlook strict_outlook(const MonitoredPrimary& p, Instant now) {
+  if (is_blocked_before_first_record(p)) {
+    return {.recovers = Recovers::when_members_return,
+            .sentence = "Strict mode starts by itself when all sentinels are up",
+            .remedy = std::string(kWithoutStrictMode)};
+  }
+  if (!is_protected(p) || begins_strict_mode(p)) return {};
+  const bool serves = is_serving_primary(*p.node);
+  if (!serves && has_loading_member(p))
+    return {Recovers::by_itself, "The group is waiting for a node to load its data, and then continues by itself"};
+  StrictOutlook outlook = outlook_of(p, now);
+  if (const Node* newest = newest_reachable_member(p); newest != nullptr && accepts_loss_for(p, *newest)) {
+    outlook.successor = newest->address;
+    outlook.successor_serves = serves;
+  }
+  return outlook;
 }
 
 std::string missing_with_advice(const MonitoredPrimary& p, Instant now) {

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "sentinel/core/monitored/monitored_primary.h"
+#include "sentinel/model/group_report.h"
 
 namespace holdfast::sentinel {
 
@@ -13,5 +14,7 @@ namespace holdfast::sentinel {
 std::string missing_with_advice(const MonitoredPrimary& p, Instant now);
 // Returns only the advice, or "" if there is none.
 std::string strict_advice(const MonitoredPrimary& p, Instant now);
+// Returns the same advice in parts, for the view of the group.
+StrictOutlook strict_outlook(const MonitoredPrimary& p, Instant now);
 
 }  // namespace holdfast::sentinel

@@ -303,6 +303,8 @@ bool Joining::probe_replied(Step& step, MonitoredPrimary& p, Node& node, const P
                             const Reply& reply) {
   Probe& probe = *search_.probes().of(&node);
   node.command.answered(step.now);
+  // A probe sends no PING, whose reply would otherwise show that the login is accepted again.
+  if (!reply.is_error() || !reply.text.starts_with("NOAUTH")) node.refusals.note(Refusals::Of::connection, "");
   step.touch(p);
   if (request.kind == Request::Kind::ask_member) {
     // A balancer's address is not that of the sentinel which has replied.

@@ -23,6 +23,9 @@ class Joining {
   Joining(JoinOptions options, Connections& connections, NodeObserver& observer, Peers& peers, Failovers& failovers);
 
   const std::string& name() const { return options_.name; }
+  const MemberNames& names() const { return names_; }
+  const RollCall& roll_call() const { return roll_call_; }
+  const Probes& probes() const { return search_.probes(); }
 
   // Turns a group that was just created from its saved state into a joined one.
   void begin(Step& step, MonitoredPrimary& p);

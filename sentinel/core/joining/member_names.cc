@@ -57,6 +57,17 @@ Listing MemberNames::listing(const Setup& setup) const {
   return listing;
 }
 
+std::vector<ListedMember> MemberNames::listed(const Setup& setup) const {
+  std::vector<ListedMember> members;
+  for (const Entry& entry : entries_) {
+    if (entry.is_balancer()) continue;
+    members.push_back({.name = {entry.name.host, entry.name.node_port, entry.sentinel_port(setup)},
+                       .addresses = entry.addresses,
+                       .looked_up = entry.is_address || entry.answered_at != kLongAgo});
+  }
+  return members;
+}
+
 bool MemberNames::is_exhaustive(size_t size) const {
   return entries_.size() >= size &&
          std::ranges::all_of(entries_, [](const Entry& entry) { return entry.is_address && !entry.is_balancer(); });

@@ -7,6 +7,7 @@
 
 #include "sentinel/core/monitored/step.h"
 #include "sentinel/core/rules/member_report.h"
+#include "sentinel/model/group_report.h"
 #include "sentinel/model/join_options.h"
 
 namespace holdfast::sentinel {
@@ -22,6 +23,7 @@ class MemberNames {
 
   // Returns the entries and their addresses. The other fields are left empty.
   Listing listing(const Setup& setup) const;
+  std::vector<ListedMember> listed(const Setup& setup) const;
   // Returns whether the entries are the IP addresses of at least this many members, so that none can be elsewhere.
   bool is_exhaustive(size_t size) const;
   // Returns whether the first lookup of each name has ended, with or without an address.

@@ -28,6 +28,7 @@ class MemberSearch {
         departures_(departures) {}
 
   Probes& probes() { return probes_; }
+  const Probes& probes() const { return probes_; }
   // Adds the address of a node from the saved state.
   void remember(const Step& step, const Endpoint& node) { remembered_[node] = step.now; }
   // Returns whether a peer was admitted at its saved address, which shows that the saved state is not another site's.

@@ -44,6 +44,8 @@ class Probes {
 
   auto begin() { return probes_.begin(); }
   auto end() { return probes_.end(); }
+  auto begin() const { return probes_.begin(); }
+  auto end() const { return probes_.end(); }
 
  private:
   void run(Step& step, const MonitoredPrimary& p, Probe& probe, Millis period);

@@ -36,6 +36,7 @@ class RollCall {
 
   // Returns all recent reports by address, including those of sentinels that are not members.
   std::map<Endpoint, Heard>& heard() { return heard_; }
+  const std::map<Endpoint, Heard>& heard() const { return heard_; }
   // The following results are valid until the next call of ask_peers() or answered().
   // Returns the reports of the present peers that were requested at or after `since`.
   Reports of_peers(const MonitoredPrimary& p, Instant now, Instant since = kLongAgo) const;

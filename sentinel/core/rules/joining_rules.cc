@@ -56,7 +56,7 @@ std::optional<RunId> choose_group_id(const std::optional<RunId>& own, std::span<
 std::string why_no_election(const std::optional<RunId>& group_id, std::span<const NamedNode> nodes, size_t size,
                             bool waited) {
   if (!group_id && (count_ids<NamedNode>(nodes).size() > 1 || have_unrelated_data(nodes))) {
-    return "the nodes have unrelated datasets; choose the one to keep with SENTINEL FAILOVER name TO ip port";
+    return fmt::format("{}; choose the one to keep with SENTINEL FAILOVER name TO ip port", kUnrelatedDatasets);
   }
   const auto ready = static_cast<size_t>(std::ranges::count(nodes, false, &NamedNode::loading));
   if (ready >= size) return "";

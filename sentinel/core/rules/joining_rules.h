@@ -5,6 +5,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 
 #include "common/quorum/history.h"
 #include "sentinel/core/rules/member_report.h"
@@ -30,6 +31,8 @@ struct NamedNode {
 // either, a sentinel keeps its `own` ID, and a sentinel that has none takes the only one that it finds.
 std::optional<RunId> choose_group_id(const std::optional<RunId>& own, std::span<const NamedNode> nodes,
                                      const Reports& reports, size_t size);
+
+inline constexpr std::string_view kUnrelatedDatasets = "the nodes have unrelated datasets";
 
 // Returns why a group that has no primary cannot elect one among these nodes, or "" if it can. `waited` says that the
 // absent nodes have had down-after-milliseconds to appear.

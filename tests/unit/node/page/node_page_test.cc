@@ -18,7 +18,7 @@ TEST(NodePage, TellsWhetherAPrimaryTakesWrites) {
   NodeFacts facts;
   facts.info = "tcp_port:6379\r\nmaster_repl_offset:9\r\nslave0:ip=10.0.0.2,port=6379,state=online,offset=9,lag=0\r\n";
   EXPECT_THAT(page_of(facts), HasSubstr("<span>Primary</span> <strong>writable</strong>"));
-  EXPECT_THAT(page_of(facts), HasSubstr("<b>10.0.0.2:6379</b> in sync"));
+  EXPECT_THAT(page_of(facts), HasSubstr("<b>10.0.0.2:6379</b> is in sync."));
   facts.health.writes.add(Obstacle::disk);
   EXPECT_THAT(page_of(facts), HasSubstr("<strong>NOT WRITABLE</strong>"));
   EXPECT_THAT(page_of(facts), HasSubstr("its last save or AOF write failed"));
@@ -29,7 +29,7 @@ TEST(NodePage, TellsAReplicasLink) {
   facts.health.role = NodeHealth::Role::replica;
   facts.info = "master_host:<b>\r\nmaster_port:6379\r\nmaster_link_status:down\r\n";
   EXPECT_THAT(page_of(facts), HasSubstr("<strong>DISCONNECTED</strong>"));
-  EXPECT_THAT(page_of(facts), HasSubstr("<b>&lt;b&gt;:6379</b> disconnected"));
+  EXPECT_THAT(page_of(facts), HasSubstr("<b>&lt;b&gt;:6379</b> is disconnected."));
 }
 
 TEST(NodePage, ShowsSiteLinksOnlyAtASite) {

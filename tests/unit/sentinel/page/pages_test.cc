@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/unit/sentinel/view/sample_group.h"
+
 namespace holdfast::sentinel {
 namespace {
 
@@ -25,9 +27,21 @@ MonitoredPrimaryFacts group(std::string name) {
                      {.kind = InstanceFacts::Kind::replica, .address = kReplica, .up = true, .connected = true},
                      {.kind = InstanceFacts::Kind::sentinel, .address = kPeer, .up = true, .connected = true}};
   for (InstanceFacts& instance : facts.instances) instance.condition = condition;
+  facts.instances[1].lag_bytes = 0;
   facts.instances[2].sees = {{kPrimary, true}, {kReplica, true}};
   facts.instances[2].sees_this = true;
   facts.candidates = {{kReplica, "r", 100, 5, "chosen"}};
+  const auto live = [](const Endpoint& address, Contact::Kind kind) {
+    return Contact{.address = address,
+                   .kind = kind,
+                   .connected = true,
+                   .replies = true,
+                   .identified = true,
+                   .follows_primary = true};
+  };
+  facts.report.nodes = {live(kPrimary, Contact::Kind::primary), live(kReplica, Contact::Kind::member)};
+  facts.report.sentinels = {live(kPeer, Contact::Kind::member)};
+  facts.addresses = {{kPrimary, {condition}}, {kReplica, {condition}}};
   return facts;
 }
 
@@ -46,8 +60,8 @@ TEST(GroupPage, TellsTheFactsWithoutTheScript) {
       {"sdown", -20ms}, {"wait_start", 0ms}, {"select_slave", 3ms}, {"reconf_slaves", 10ms}, {"end", 60ms}};
   facts.history = std::make_shared<const std::vector<FailoverRecord>>(1, record);
   const std::string page = ask(facts, "/").body;
-  for (const char* fact : {"<span>shop</span> <strong>writable</strong>", "<b>10.0.0.2:6379</b> would take over",
-                           "<b>none</b> can be lost", "no writes for <b>0.74 s</b>", "detection <b>0.71 s</b>",
+  for (const char* fact : {"<span>shop</span> <strong>healthy</strong>", "<b>10.0.0.2:6379</b> would take over",
+                           "<b>none</b> can be lost", "Writes paused for <b>0.74 s</b>", "detection <b>0.71 s</b>",
                            "election <b>3.0 ms</b>", "All connections are up"}) {
     EXPECT_THAT(page, HasSubstr(fact));
   }
@@ -56,7 +70,7 @@ TEST(GroupPage, TellsTheFactsWithoutTheScript) {
 TEST(GroupPage, WarnsWhereNobodyCouldTakeOver) {
   SentinelFacts facts;
   facts.primaries = {group("shop")};
-  const std::string warning = "but no failover is possible now";
+  const std::string warning = "No failover is possible now";
   EXPECT_THAT(ask(facts, "/").body, Not(HasSubstr(warning)));
   facts.primaries[0].candidates[0].verdict = "down";
   EXPECT_THAT(ask(facts, "/").body, HasSubstr(warning));
@@ -91,10 +105,10 @@ TEST(GroupPage, ShowsAFailoverThatIsUnderWay) {
   facts.primaries[0].failover = FailoverRecord{
       .primary = "shop", .trigger = "crash", .from = kPrimary, .phases = {{"sdown", -5ms}, {"wait_start", 0ms}}};
   const std::string page = ask(facts, "/").body;
-  EXPECT_THAT(page, HasSubstr("<strong>failing over</strong>"));
+  EXPECT_THAT(page, HasSubstr("<strong>down</strong>"));
   EXPECT_THAT(page, HasSubstr("asking the other sentinels for their votes"));
-  EXPECT_THAT(page, HasSubstr("10.0.0.1:6379 is being replaced</b>"));
-  EXPECT_THAT(page, HasSubstr("the primary was down; under way"));
+  EXPECT_THAT(page, HasSubstr("10.0.0.1:6379 is being replaced.</b>"));
+  EXPECT_THAT(page, HasSubstr("Cause: the primary was down. Now: "));
 }
 
 TEST(GroupPage, EventsAreSentencesAboutAnAddress) {
@@ -135,10 +149,11 @@ TEST(GroupPage, SaysWhoRefusesThisSentinel) {
     instance.up = false;
     instance.refusal = "wrong <password>";
   }
+  facts.primaries[0].report.nodes[0].error = facts.primaries[0].report.sentinels[0].error = "ERR wrong <password>";
   const std::string page = ask(facts, "/").body;
   EXPECT_THAT(page, HasSubstr(">no access</text>"));
-  EXPECT_THAT(page, HasSubstr("<li>No access to 10.0.0.1:6379: wrong &lt;password&gt;.</li>"));
-  EXPECT_THAT(page, HasSubstr("<li>No access to 10.0.1.1:26379: wrong &lt;password&gt;.</li>"));
+  EXPECT_THAT(page, HasSubstr("10.0.0.1 replies with an error on port 6379: ERR wrong &lt;password&gt;."));
+  EXPECT_THAT(page, HasSubstr("10.0.1.1 replies with an error on port 26379: ERR wrong &lt;password&gt;."));
   EXPECT_THAT(page, Not(HasSubstr("not respond")));
 }
 
@@ -157,13 +172,50 @@ TEST(GroupPage, ANameWithMarkupStaysText) {
   EXPECT_EQ(ask(facts, "/?group=none").status, 404u);
 }
 
+TEST(GroupPage, TheNamesOfMembersAndProxiesStayText) {
+  test::SampleGroup joined;
+  joined.report.listed[0].name.host = "\"><img src=x>";
+  joined.condition(1).http_port = 9379;
+  joined.proxies = {{"<img src=y>", 0}};
+  joined.changes = {{.to = {"<img src=z>", joined.address}}};
+  SentinelFacts facts;
+  facts.primaries = {joined};
+  const std::string page = ask(facts, "/").body;
+  EXPECT_THAT(page, HasSubstr("<a href=\"http://&quot;&gt;&lt;img src=x&gt;:9379/\">"));
+  EXPECT_THAT(page, Not(HasSubstr("<img")));
+}
+
+TEST(GroupPage, ShowsNoPlaceholderForAMissingPrimary) {
+  test::SampleGroup joined;
+  joined.forget_primary("the search for the primary is not over");
+  joined.failover = FailoverRecord{.primary = "shop", .from = no_primary()};
+  SentinelFacts facts;
+  facts.primaries = {joined};
+  facts.events = std::make_shared<const std::vector<ToldEvent>>(
+      std::vector<ToldEvent>{{1, "+monitor", "master shop 0.0.0.0 0 quorum 2", 5, "shop"},
+                             {2, "+join-wait", "master shop 0.0.0.0 0 #2 of 3", 6, "shop"}});
+  for (const char* path : {"/", "/?all"}) EXPECT_THAT(ask(facts, path).body, Not(HasSubstr("0.0.0.0")));
+}
+
+TEST(GroupPage, AnOutageIsAGapInTheCharts) {
+  SentinelFacts facts;
+  facts.primaries = {group("shop")};
+  facts.primaries[0].samples = std::make_shared<const std::vector<LoadSample>>(
+      std::vector<LoadSample>{{0, 50.0}, {15'000, 100.0}, {30'000}, {60'000, 0.0}});
+  const std::string page = ask(facts, "/").body;
+  for (const char* part : {"d=\"M0.0 31.5L75.0 3.0h0\"", "d=\"M300.0 60.0h0\"", "Requests/s <b>0</b>", "Peak: 100.",
+                           "Free disk space <b>unknown</b>"}) {
+    EXPECT_THAT(page, HasSubstr(part));
+  }
+}
+
 TEST(Overview, ManyGroupsAreLinksAndTroubleComesFirst) {
   SentinelFacts facts;
   for (int i = 0; i < 100; ++i) facts.primaries.push_back(group("group" + std::to_string(i)));
-  EXPECT_THAT(ask(facts, "/").body, HasSubstr("<span>All 100 groups</span> <strong>writable</strong>"));
+  EXPECT_THAT(ask(facts, "/").body, HasSubstr("<span>All 100 groups</span> <strong>healthy</strong>"));
   facts.primaries[70].service.state = "not_writable";
   const std::string page = ask(facts, "/").body;
-  EXPECT_THAT(page, HasSubstr("<span>1 of 100 groups</span> <strong>NOT WRITABLE</strong>"));
+  EXPECT_THAT(page, HasSubstr("<span>1 of 100 groups</span> <strong>down</strong>"));
   EXPECT_LT(page.find("?group=group70"), page.find("?group=group0\""));
 }
 
@@ -199,7 +251,7 @@ TEST(GroupPage, TellsBusySickAndDifferingNodesFromDeadOnes) {
     EXPECT_THAT(page, HasSubstr(fact));
   }
   EXPECT_THAT(page, Not(HasSubstr("cannot reach")));
-  EXPECT_THAT(ask(facts, "/?all").body, HasSubstr("10.0.0.2:6379 has other settings"));
+  EXPECT_THAT(ask(facts, "/?all").body, HasSubstr("10.0.0.2:6379 have problems"));
 }
 
 }  // namespace

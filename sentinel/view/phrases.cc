@@ -1,4 +1,4 @@
-#include "sentinel/page/phrases.h"
+#include "sentinel/view/phrases.h"
 
 #include <fmt/format.h>
 
@@ -17,6 +17,7 @@ struct Phrase {
 
 constexpr Phrase kVerdicts[] = {
     {"chosen", "would take over"},
+    {"suitable", "is eligible, but no failover is possible now"},
     {"down", "is down"},
     {"disconnected", "is not connected to this sentinel"},
     {"stale-ping", "has not replied to PING recently"},
