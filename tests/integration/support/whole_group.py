@@ -162,11 +162,11 @@ class WholeGroup(JoinedGroup):
     def start_proxy(self, host: Host, port: int = PROXY_PORT) -> Server:
         name = f"proxy{len(self.proxies) + 1}"
         path = self.space.subfolder(name) / f"{name}.conf"
-        path.write_text(self.access.conf("proxy") + sample("proxy", {
+        path.write_text(sample("proxy", {
             "proxy-sentinel": [f"{sentinel}.test 26379" for sentinel in self.sentinels],
             "port": port, "tls-port": port + 1, "http-port": port + 2,
             # On a busy machine, an event can keep the group down for longer than the default hold time.
-            "proxy-hold-time": int(180_000 * SLOW)}))
+            "proxy-hold-time": int(180_000 * SLOW)}) + self.access.conf("proxy"))
         with host:
             process = Server(name, [self.launcher(self.space.binary("sentinel")), path, "--proxy"], path.parent, port, PASSWORD)
         process.http_port = port + 2
