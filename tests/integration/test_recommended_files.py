@@ -87,6 +87,9 @@ def test_the_servers_can_be_monitored_and_never_write_to_etc() -> None:
             assert_monitored(machine, port, members[1])
         sentinel_ids = [identity(member)[0] for member in members]
         with undisturbed_client(application):
+            with client_on(application) as client:
+                client.execute_command("ACL", "SETUSER", "billing", "on", ">secret")
+                client.config_set("maxmemory", 100 << 20)
             crash_the_primary(members)
             for member in members:
                 with client_on(member, 26379) as sentinel, client_on(member) as node:
@@ -96,6 +99,8 @@ def test_the_servers_can_be_monitored_and_never_write_to_etc() -> None:
                 member.run(f"systemctl restart {UNITS}")
                 wait_complete(members)
         assert [identity(member)[0] for member in members] == sentinel_ids
+        with client_on(application) as client:
+            assert "billing" in client.acl_users() and client.info("memory")["maxmemory"] == 100 << 20
         for machine in machines:
             assert files_in_etc(machine) == before[machine]
 
@@ -143,6 +148,8 @@ def test_a_group_of_the_previous_release_adopts_the_samples_and_rolls_back() -> 
                 assert "sentinel myid" in (member.root / "var/lib/holdfast/26379/sentinel.state").read_text()
             assert_monitored(members[0], 9369, application)
             adopted = list(map(files_in_etc, members))
+            with client_on(wait_complete(members)) as node:  # The previous release must be able to load this change's record.
+                node.config_set("maxmemory", 100 << 20)
             crash_the_primary(members)
             assert list(map(files_in_etc, members)) == adopted
             for member in members:
