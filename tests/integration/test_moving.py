@@ -75,8 +75,9 @@ def test_the_recommended_deployment_returns_to_redis_while_clients_write() -> No
         primary = recommended.wait_complete(members)
         for member in members:
             member.run("rm /etc/init.d/redis-*")  # See start_redis().
-            with recommended.client_on(member) as node:
-                node.execute_command("ACL", "SETUSER", "billing", "on", ">secret", "~billing:*", "+@read")
+        with recommended.client_on(application) as client:  # These changes are in no config file.
+            client.execute_command("ACL", "SETUSER", "billing", "on", ">secret", "~billing:*", "+@read")
+            client.config_set("maxmemory", 123_000_000)
         in_order = [*(member for member in members if member is not primary), primary]
         with application:
             writer = PlainWriter("throughout", 6379, PASSWORD)
@@ -96,10 +97,12 @@ def test_the_recommended_deployment_returns_to_redis_while_clients_write() -> No
         with recommended.client_on(application) as client:
             assert "holdfast_version" not in client.info("server")
             assert (writer.missing_at(client), writer.duplicated_at(client)) == (0, 0)
+        for member in members:
+            with member, redis.Redis("127.0.0.1", username="billing", password="secret") as billing:
+                assert billing.get("billing:1") is None
+            with recommended.client_on(member) as node:
+                assert node.info("memory")["maxmemory"] == 123_000_000
 
-        # Redis's sentinels can replace the primary, and its successor has the users.
         primary = primary_among(members)
         primary.run("systemctl stop redis-server")
         poll(lambda: primary_among(members) is not primary, 90, "Redis's sentinels fail over", 0.5)
-        with primary_among(members), redis.Redis("127.0.0.1", username="billing", password="secret") as billing:
-            assert billing.get("billing:1") is None
