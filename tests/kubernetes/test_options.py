@@ -1,5 +1,8 @@
 """The chart's optional parts, on a real cluster."""
 
+import base64
+import contextlib
+import http.client
 import os
 import pathlib
 import signal
@@ -7,6 +10,7 @@ import ssl
 
 import pytest
 import redis
+import yaml
 
 from control_plane import api, process_id
 from harness import Failure, poll
@@ -163,3 +167,23 @@ def test_members_that_require_separate_machines_do_not_share_one(namespace):
 
     poll(lambda: scheduled() == ["False", "False", "True"] and release.containers(0) | release.containers(1) | release.containers(2),
          60, "one member runs, and the others wait for a machine", 0.2)
+
+
+def test_the_recommended_release_generates_an_http_password_and_keeps_it(namespace: Namespace) -> None:
+    def generated() -> str:
+        return base64.b64decode(api(f"{namespace.path}/secrets/holdfast-http")["data"]["password"]).decode()
+
+    def status(address: str, port: int, password: str) -> int:
+        with contextlib.closing(http.client.HTTPConnection(address, port, timeout=30)) as connection:
+            connection.request("GET", "/metrics", headers={"Authorization": f"Bearer {password}"})
+            return connection.getresponse().status
+
+    release = Release(namespace, yaml.safe_load((CHART / "values-recommended.yaml").read_text()))
+    release.helm(CHART, release.values, "--wait")
+    password = generated()
+    release.apply()
+    assert generated() == password
+    targets = [(pod["status"]["podIP"], port["containerPort"]) for pod in namespace.pods.values()
+               for container in pod["spec"]["containers"] + pod["spec"].get("initContainers", [])
+               for port in container["ports"] if port["name"].endswith("-http")]
+    assert [(status(*target, password), status(*target, release.password)) for target in targets] == [(200, 401)] * 8

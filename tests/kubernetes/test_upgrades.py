@@ -82,14 +82,18 @@ def test_upgrade_and_rollback_under_writes(namespace: Namespace, old_chart: path
     upgrade = f"{guide('Upgrade').strip().replace(GUIDES_OPTION, option)} --set image.tag={version}"
     shell, witnesses = namespace.shell(tmp_path), Witnesses(release)
     try:
-        witnesses.start_writing()
+        witnesses.start_writing(change_settings=False)
         kept = claims(namespace), release.service()
         for commands, tag in ((upgrade, version), (guide("Roll back"), old_tag)):
+            witnesses.settings_changed = False  # The old version takes them from its files again.
             shell(commands)
             wait_for_image(release, tag)
             witnesses.judge(pause=5)
             release.say(f"on {tag}: {witnesses.figures}")
             assert (claims(namespace), release.service()) == kept
+            assert release.node(0)("CONFIG", "GET", "strict-mode")[1] == ("yes" if strict else "no")
+            if tag == version:
+                witnesses.change_settings()
             operate(release, witnesses)
     finally:
         witnesses.stop()

@@ -115,12 +115,25 @@ class PrimaryWatch(Witness):
 class Witnesses:
     def __init__(self, release):
         self.release, self.watch, self.writers = release, PrimaryWatch(release), []
-        self.figures = ""
+        self.figures, self.settings_changed = "", False
         self.watch.start()
 
-    def start_writing(self):
+    def change_settings(self) -> None:
+        """Adds a user and changes an option by command. From now on, `judge` requires both on every node."""
+        with self.release.node(self.release.primary()) as primary:
+            primary("ACL", "SETUSER", "witness", "on", ">commanded")
+            primary("CONFIG", "SET", "slowlog-max-len", 321)
+        self.settings_changed = True
+
+    def has_settings(self, member: int) -> bool:
+        with self.release.node(member) as node:
+            return node("CONFIG", "GET", "slowlog-max-len")[1] == "321" and node("AUTH", "witness", "commanded") == "OK"
+
+    def start_writing(self, change_settings: bool = True) -> None:
         release = self.release
         release.wait_whole(60)
+        if change_settings:
+            self.change_settings()
         for port, suffix in ((SENTINEL, "-sentinels"), (NODE, "")):
             poll(lambda: release.connect(release.service(suffix), port)("PING"), 60, "the Services lead to the pods", 0.2)
         self.writers = [SentinelClient(release), ProxyClient(release), BriefProxyClient(release, 0.1)]
@@ -142,6 +155,7 @@ class Witnesses:
     def all_pods_were_lost(self):
         """Without volumes, nothing that was written so far can survive."""
         if not self.release.persistent:
+            self.settings_changed = False
             for writer in self.writers:
                 writer.acknowledged = []
 
@@ -161,6 +175,8 @@ class Witnesses:
         assert not lost, f"acknowledged writes were lost: {sorted(lost)[:10]}"
         for member in self.release.members():
             poll(lambda: acknowledged <= set(self.release.node(member)("SMEMBERS", "written")), 10, f"node {member} has all writes", 0.2)
+            if self.settings_changed:
+                poll(lambda: self.has_settings(member), 10, f"node {member} has the changed user and option", 0.2)
         assert not any(writer.repeated for writer in self.writers), "a write was executed twice"
         self.assert_one_primary()
         assert not (seamless and errors), f"the proxy's clients saw {errors[:5]}"
