@@ -85,6 +85,7 @@ class Instance(Member):
         super().__init__(space, role, name, host)
         self.programs, self.template = programs, template
         self.launcher = None  # A function that returns the program to run in place of the given one.
+        self.ran_other_programs = False  # since the ledger's round began
         self.conf = self.folder / f"{self.name}.conf"
         self.log = self.folder / f"{self.name}.log"
         self.data = self.folder / "data"
@@ -114,6 +115,9 @@ class Instance(Member):
             kind = self.launcher(kind)
         if self.role == "node":
             options = ("--dir", self.data, *options)
+            # The ledger checks settings in every setup. No rewrite copies this to the files, which other programs must read too.
+            self.environment["HOLDFAST_REPLICATE_SETTINGS"] = "yes"
+        self.ran_other_programs |= self.programs != BIN
         self.note(f"start at {self.address}")
         with self.host:
             launch = getattr(self.space, self.role)

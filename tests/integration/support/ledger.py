@@ -6,6 +6,7 @@ a list and every element is written once, so a dataset shows exactly which write
 - every acknowledged write is there, unless the event put it at risk. In strict mode only ACCEPT-LOSS does that;
 - a node that discarded acknowledged writes has them in its kept data, if it uses persistence;
 - no key is there that was deleted, replaced by a restore, or written to another group;
+- a user and an option that were changed before a surviving write are changed on every node, and a deleted user stays deleted;
 - no node has acknowledged a write while it was unconfirmed;
 - all nodes of a shard follow one primary and have the same data;
 - no client of a proxy got an error that the event did not announce, and none was disconnected unless writes were at risk.
@@ -22,14 +23,15 @@ import time
 from collections.abc import Iterator
 
 import history
-from deployments import Deployment, Refused, decoded
+from deployments import Deployment, Instance, Refused, decoded
 from differential import Bare
-from harness import SLOW, poll
+from harness import BIN, SLOW, poll
 from recording_clients import RecordingClient
 
 PAUSE = 0.04  # between two writes of one client, so that a run of an hour needs little CPU
 BALLAST = 20  # keys in each shard that are written once
 KEPT_ROUNDS = 3
+OPTION = "slowlog-max-len"
 
 
 class Violation(AssertionError):
@@ -129,6 +131,7 @@ class Ledger:
         self.writers = []
         self.acknowledged = self.lost = self.disturbed = 0
         self._rounds = itertools.count()
+        self._settings = None  # The users and the option's value that this round has set.
         self._reset()
 
     def _reset(self):
@@ -139,6 +142,7 @@ class Ledger:
     def begin(self):
         deployment, number = self.deployment, next(self._rounds)
         deployment.fill()
+        self._change_settings(number)
         self._turn_over(number)
         self.writers = []
         for shard, tag in zip(deployment.shards, deployment.tags):
@@ -147,6 +151,31 @@ class Ledger:
                 self.writers.append(ProxiedWriter(deployment, i, key) if deployment.proxies
                                     else Writer(f"client{len(self.writers)}", node.host, deployment, i, key))
         self.wait_served()
+
+    def _change_settings(self, number: int) -> None:
+        """Replaces a user and changes an option. The key that is written next shows whether these changes must survive."""
+        for node in self.deployment.nodes:
+            node.ran_other_programs = node.programs != BIN
+        self._settings = None
+        if any(node.ran_other_programs for node in self.deployment.nodes):
+            return
+        self._settings = ([f"round{number}"], str(1000 + number))
+        for primary, tag in zip(self.deployment.primaries(), self.deployment.tags):
+            key = f"{history.LIST}{tag}settings"
+            commands = [("ACL", "DELUSER", "nobody", *settings_of(primary)[0]), ("ACL", "SETUSER", f"round{number}", "on", ">secret"),
+                        ("CONFIG", "SET", OPTION, 1000 + number), ("DEL", key), ("RPUSH", key, number)]
+            poll(lambda: primary.pipeline(commands), 60, f"{primary} accepts the settings", 0.1)
+            self.dataset[key] = (str(number),)
+
+    def _check_settings(self, found: dict) -> None:
+        """Other programs ignore the settings, and lose them if they are promoted."""
+        if self._settings is None or any(node.ran_other_programs for node in self.deployment.nodes):
+            return
+        for shard, tag in zip(self.deployment.shards, self.deployment.tags):
+            survived = found.get(f"{history.LIST}{tag}settings") == (self._settings[0][0].removeprefix("round"),)
+            for node in shard:
+                poll(lambda: settings_of(node) == (self._settings if survived else settings_of(shard[0])), 30,
+                     f"{node} has the changed user and option", 0.05)
 
     def _turn_over(self, number):
         """Deletes the lists of old rounds, and writes the ballast if it is missing."""
@@ -233,6 +262,7 @@ class Ledger:
         for shard, tag in zip(deployment.shards, deployment.tags):
             for node in shard:
                 poll(lambda: node.dataset() == part(found, tag), 30, f"{node} has the same data as its primary", 0.05)
+        self._check_settings(found)
         self.dataset = found
         self._reset()
 
@@ -286,6 +316,11 @@ class Ledger:
             return True
         node, process = acknowledged_by
         return not process.running() or any(value.encode() in path.read_bytes() for path in node.data.glob("kept-data/*"))
+
+
+def settings_of(node: Instance) -> tuple[list[str], str]:
+    users, (_, value) = poll(lambda: node.pipeline([("ACL", "USERS"), ("CONFIG", "GET", OPTION)]), 60, f"{node} replies")
+    return [user for user in users if user.startswith("round")], value
 
 
 def part(dataset, tag):
