@@ -197,7 +197,8 @@ void Links::greeted(Open& open, const resp::Reply& reply, bool of_login, bool la
   const std::string text(resp::without_arguments(reply.text));
   const bool refused = of_login ? open.login.fails_with(reply.is_error() ? text : "") : reply.is_error();
   open.answers = true;
-  if (refused && text.starts_with("WRONGPASS")) wrong_passwords_.insert(wanted.link);
+  // A node that is loading may not have this sentinel's user yet.
+  if (refused && (text.starts_with("WRONGPASS") || text.starts_with("LOADING"))) wrong_passwords_.insert(wanted.link);
   if (refused && !std::exchange(open.refused, true)) {
     if (std::string& told = refusals_[wanted.address]; told != text) {
       told = text;

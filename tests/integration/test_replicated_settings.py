@@ -389,6 +389,18 @@ def test_no_command_locks_out_the_members(space: Workspace) -> None:
     assert call(replica, "AUTH copier old") == "OK"
 
 
+def test_a_sentinel_whose_user_is_only_in_the_data_logs_in_after_the_load(space: Workspace) -> None:
+    node = space.node("node", ON + RDB + "loading-process-events-interval-bytes 1024\n")
+    succeed(node, "ACL SETUSER watcher on >secret &* +@all", ["MSET", *(f"word{i}" for i in range(20_000))])
+    node.stop()
+    node = space.node("node", "", "--key-load-delay", 5000, wait=False)
+    poll(lambda: node.info("persistence")["loading"], 30, "the node is loading")
+    space.sentinel("sentinel", f"sentinel monitor g 127.0.0.1 {node.port} 1\nsentinel auth-user g watcher\nsentinel auth-pass g secret\n")
+    poll(lambda: "cmdstat_auth:" in call(node, "INFO commandstats"), 30, "the sentinel has tried to log in")
+    succeed(node, "CONFIG SET key-load-delay 0")
+    poll(lambda: call(node, "CLIENT LIST").count("user=watcher") >= 2, 30, "the sentinel has logged in")
+
+
 def test_a_client_cannot_protect_its_user_by_taking_the_name_of_a_sentinel(space: Workspace, connect: Callable) -> None:
     node = space.node("node", ON + CACHE + "user contractor on >old ~* +@all -@admin\n")
     client = connect(node.port, "AUTH contractor old", "CLIENT SETNAME sentinel-12345678-cmd")

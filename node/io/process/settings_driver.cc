@@ -74,7 +74,7 @@ void SettingsDriver::protect_connections() {
 void SettingsDriver::dataset_loaded() {
   starting_ = false;
   if (machine_.enabled() && !machine_.table().empty()) {
-    log::notice("The dataset has {} changes of users and options, which override the config files. See SETTINGS LIST.",
+    log::notice("Changes of users and options in the dataset override the config files. SETTINGS LIST shows all {}.",
                 machine_.table().size());
   }
   settle();

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "node/proxy/stream_record.h"
+
 namespace holdfast::node {
 namespace {
 
@@ -16,6 +18,16 @@ TEST(StreamContent, PingsAndMessagesAreNotWrites) {
   EXPECT_EQ(content_of_last({"SET", "PING"}), StreamContent::nothing);
   EXPECT_EQ(content_of_last({"SET", "publish"}), StreamContent::message);
   EXPECT_EQ(content_of_last({"PUBLISH", "INCR"}), StreamContent::write);
+}
+
+TEST(StreamContent, OnlyThePingThatChangesSettingsIsAWrite) {
+  const auto content_of = [](StreamRecord::Kind kind) {
+    const std::string record = StreamRecord::begin(kind);
+    const std::string_view ping[] = {"PING", record};
+    return StreamClassifier().next(ping);
+  };
+  EXPECT_EQ(content_of(StreamRecord::Kind::setting_changes), StreamContent::write);
+  EXPECT_EQ(content_of(StreamRecord::Kind::settings_table), StreamContent::nothing);
 }
 
 TEST(StreamContent, ATransactionIsAWriteIfItContainsOne) {

@@ -16,6 +16,9 @@ TEST(NodeSettings, OnlyWhatBothNodesReportIsCompared) {
             "maxmemory-policy,appendonly");
   EXPECT_EQ(differing_names("config_save:", "config_save:1 1"), "save");
   EXPECT_EQ(differing_names("config_hide_types:", "config_hide_types:json"), "hide-types");
+  EXPECT_EQ(differing_names("config_replicate_settings:no", "config_replicate_settings:yes"), "replicate-settings");
+  EXPECT_EQ(differing_names("settings_edited:maxmemory", "settings_edited:"), "edited-files");
+  EXPECT_EQ(differing_names("settings_edited:", "settings_edited:maxmemory"), "");
   EXPECT_EQ(differing_names("config_bf_error_rate:0.1\nconfig_bf_initial_size:1\nconfig_bf_expansion_factor:1",
                             "config_bf_error_rate:0.2\nconfig_bf_initial_size:2\nconfig_bf_expansion_factor:2"),
             "bf-error-rate,bf-initial-size,bf-expansion-factor");
