@@ -16,6 +16,7 @@
 #include "common/config/option_list.h"
 #include "common/config/password_warnings.h"
 #include "common/config/read_sources.h"
+#include "common/config/service_user.h"
 #include "common/config/state_directory.h"
 #include "common/log/log.h"
 #include "common/process/cpu_limit.h"
@@ -102,6 +103,7 @@ int check_config(node::NodeOptions& options, config::Registry& registry, const c
   found.add(tls::check(options, sources, registry, fs));
   check("logfile", config::check_log(options, fs));
   std::ranges::for_each(config::check_listening(options, fs), add);
+  std::ranges::for_each(config::unreadable_by_service(config_file, registry), add);
   log::set_level(log::Level::nothing);  // what a start would tell is not asked for
   std::ranges::for_each(node::NodeServer(options, registry, config_file).check_access(), add);
   config::add_later(report, std::move(found), sources, registry, fs);

@@ -50,8 +50,26 @@ holdfast_library(sentinel/proxy/io ASIO DEPENDS common/base common/time common/f
                  common/config common/net common/tls common/http common/server sentinel/start sentinel/proxy/core
                  common/resp common/link common/trunk sentinel/model sentinel/proxy sentinel/proxy/takeover)
 
+holdfast_unit(cli ASIO)
+# The `holdfast` command. cli/ decides and is pure, and cli/io runs it.
+set(cli_samples ${CMAKE_CURRENT_BINARY_DIR}/cli/samples.cc)
+set(recommended ${CMAKE_SOURCE_DIR}/configs/recommended)
+add_custom_command(OUTPUT ${cli_samples}
+                   COMMAND ${CMAKE_COMMAND} -D FOLDER=${recommended} -D OUTPUT=${cli_samples} -P
+                           ${CMAKE_CURRENT_SOURCE_DIR}/cli/embed.cmake
+                   DEPENDS cli/embed.cmake ${recommended}/node.conf ${recommended}/sentinel.conf ${recommended}/proxy.conf)
+holdfast_library(sentinel/cli GENERATED ${cli_samples} DEPENDS common/base common/fs common/resp common/access common/config
+                 common/page sentinel/metrics sentinel/status LIBRARIES OpenSSL::Crypto)
+holdfast_library(sentinel/cli/io ASIO DEPENDS common/base common/time common/fs common/log common/config common/net
+                 common/tls sentinel/status sentinel/io sentinel/cli)
+
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-sentinel main.cc)
   target_precompile_headers(holdfast-sentinel REUSE_FROM holdfast_pch_asio)
-  target_link_libraries(holdfast-sentinel PRIVATE sentinel_io sentinel_options sentinel_start sentinel_proxy_io)
+  target_link_libraries(holdfast-sentinel PRIVATE sentinel_io sentinel_options sentinel_start sentinel_proxy_io sentinel_cli_io)
+  # The program looks at the name by which it was started.
+  foreach(name holdfast holdfast-proxy)
+    add_custom_command(TARGET holdfast-sentinel POST_BUILD COMMAND ${CMAKE_COMMAND} -E create_symlink holdfast-sentinel
+                       $<TARGET_FILE_DIR:holdfast-sentinel>/${name})
+  endforeach()
 endif()

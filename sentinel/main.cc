@@ -1,6 +1,6 @@
 // holdfast-sentinel: reads its options, goes to the background if told to, and runs the event loop until a signal or
 // SHUTDOWN ends it. Exit codes: 0 orderly, 1 it could not start, under systemd 78 if its configuration is wrong, 99 a
-// simulated crash (SENTINEL SIMULATE-FAILURE).
+// simulated crash (SENTINEL SIMULATE-FAILURE). Under the names holdfast-proxy and holdfast, it is the proxy and the command.
 #include <unistd.h>
 
 #include <algorithm>
@@ -28,6 +28,7 @@
 #include "common/config/option_list.h"
 #include "common/config/password_warnings.h"
 #include "common/config/read_sources.h"
+#include "common/config/service_user.h"
 #include "common/config/state_directory.h"
 #include "common/fs/file_system.h"
 #include "common/fs/name_lock.h"
@@ -41,6 +42,8 @@
 #include "common/server/client_settings.h"
 #include "common/server/process_title.h"
 #include "common/tls/service.h"
+#include "sentinel/cli/io/program.h"
+#include "sentinel/cli/request.h"
 #include "sentinel/io/sentinel_server.h"
 #include "sentinel/io/status_program.h"
 #include "sentinel/options/script_path.h"
@@ -76,8 +79,9 @@ So is an environment variable such as HOLDFAST_SENTINEL_PORT=26380.
   --help [WORD]            show this text, or the options with WORD in their name
                            (all of them with "")
   --version
-  --status [HOST:PORT]     show what a running sentinel sees (--status --help)
-  --proxy                  run as a proxy for the primary instead (--proxy --help)
+  --status [HOST:PORT]     show what a running sentinel sees (--status --help);
+                           'holdfast status' shows the group's health
+  --proxy                  run as holdfast-proxy instead (--proxy --help)
   --check-config           report every error in the configuration
   --print-config           show the value of every option
   --check-system           check this host's kernel settings, memory and disk
@@ -180,6 +184,16 @@ config::LoadReport interpret_lines(Configuration& configuration) {
     }
   }
   return mistakes;
+}
+
+// A proxy's directives are all unknown to a sentinel, and the remedy is not to correct them.
+void explain_proxy_directives(config::LoadReport& report) {
+  const auto is_proxys = [](const config::ConfigError& error) {
+    return to_lower(error.text).starts_with("proxy-group");
+  };
+  if (std::ranges::none_of(report.errors, is_proxys)) return;
+  report.errors.insert(report.errors.begin(),
+                       {.reason = "This is a proxy's configuration. Run holdfast-proxy with it, or add --proxy."});
 }
 
 // An error text if the file cannot be read.
@@ -386,6 +400,7 @@ int check_config(Configuration& configuration, const std::string& config_file, F
       add({{}, writable.error().text});
   }
   found.add(check_start(configuration.options, configuration.sources, configuration.registry, fs));
+  std::ranges::for_each(config::unreadable_by_service(config_file, configuration.registry), add);
   warn_of_passwords(configuration, fs);
   if (const std::string directory = config::state_directory(configuration.options); !directory.empty() && report.ok()) {
     StateDirStore store(fs, directory, [&](const std::string& text) { found.warnings.push_back({.reason = text}); });
@@ -398,6 +413,7 @@ int check_config(Configuration& configuration, const std::string& config_file, F
   SentinelServer server(io, clock, fs, store, server_options(configuration, config_file, clock, nullptr));
   std::ranges::for_each(server.prepare(), add);
   config::add_later(report, std::move(found), configuration.sources, configuration.registry, fs);
+  explain_proxy_directives(report);
   report.warnings.insert(report.warnings.end(), configuration.ignored.begin(), configuration.ignored.end());
   print(stdout, config::check_report(report, config_file));
   return report.ok() ? 0 : 1;
@@ -425,6 +441,7 @@ int start(const config::CommandLine& line) {
   }
   if (line.mode == config::Mode::check_config) return check_config(configuration, line.config_file, fs);
   if (!configuration.report.ok()) {
+    explain_proxy_directives(configuration.report);
     print(stderr, config::fatal_block(configuration.report.errors.front()));
     return config::exit_code_for(configuration.report);
   }
@@ -441,9 +458,14 @@ int start(const config::CommandLine& line) {
 }
 
 int main_with(std::span<const std::string> arguments) {
+  const std::string program = arguments.empty() ? "" : arguments[0].substr(arguments[0].rfind('/') + 1);
+  if (program == "holdfast") return cli::run_command(arguments.subspan(1));
+  if (arguments.size() > 1 && cli::is_command_word(arguments[1]) && ::access(arguments[1].c_str(), F_OK) != 0) {
+    print(stderr, fmt::format("There is no config file named '{0}'. Did you mean 'holdfast {0}'?\n", arguments[1]));
+  }
   if (arguments.size() > 1 && arguments[1] == "--status") return run_status(arguments.subspan(2));
   std::vector<std::string> words(arguments.begin(), arguments.end());
-  const bool as_proxy = std::erase(words, "--proxy") > 0;
+  const bool as_proxy = std::erase(words, "--proxy") > 0 || program == "holdfast-proxy";
   if (as_proxy && words.size() > 1 && words[1] == "--reload") return proxy::run_reload(std::span(words).subspan(2));
   if (as_proxy && proxy::takes_over(arguments)) words.pop_back();
   const auto line = config::parse_command_line(words, current_directory());

@@ -32,11 +32,6 @@ constexpr Millis kWatchPeriod{500};
 constexpr std::string_view kBeginWatch = "\x1b[?7l\x1b[?25l\x1b[2J", kEndWatch = "\x1b[?7h\x1b[?25h\n";
 constexpr std::string_view kHome = "\x1b[H", kClearLine = "\x1b[K", kClearBelow = "\x1b[J";
 
-struct Answer {
-  std::string text;
-  int status = kNoAnswer;
-};
-
 bool on_terminal() { return ::isatty(STDOUT_FILENO) != 0; }
 
 winsize terminal_size() {
@@ -45,27 +40,15 @@ winsize terminal_size() {
   return size;
 }
 
-bool wants_colours() {
-  const char* terminal = std::getenv("TERM");
-  return on_terminal() && std::getenv("NO_COLOR") == nullptr && terminal != nullptr &&
-         std::string_view(terminal) != "dumb";
-}
-
 std::string in_path(std::string_view name) { return page::url_text(name); }
 
-// As the API has it. On a terminal no character may do anything, so all but ASCII are written as \u....
-std::string plain_json(const Json& json) {
-  return json.dump(-1, ' ', on_terminal(), Json::error_handler_t::replace) + "\n";
-}
-
-Result<Answer> ask(StatusClient& client, const StatusRequest& request) {
+Result<StatusAnswer> ask(StatusClient& client, const StatusRequest& request) {
   const std::string of_group = request.group.empty() ? "" : "?master=" + in_path(request.group);
   auto answers = client.ask({"topology", "history" + of_group});
   if (!answers) return std::unexpected(answers.error());
   Json& topology = answers->at(0);
   const Json& history = answers->at(1);
-  const StatusView view{
-      .now_unix_ms = topology.at("now_unix_ms"), .width = terminal_size().ws_col, .colours = wants_colours()};
+  const StatusView view = terminal_view(topology.at("now_unix_ms"));
   std::string name = request.group;
   if (name.empty() && topology.at("masters").size() == 1) name = topology.at("masters")[0].at("name");
   Json group;
@@ -75,7 +58,7 @@ Result<Answer> ask(StatusClient& client, const StatusRequest& request) {
     group = one->front();
     topology["masters"] = Json::array({group});
   }
-  Answer answer{.status = all_writable(topology) ? kWritable : kNotWritable};
+  StatusAnswer answer{.status = all_writable(topology) ? kWritable : kNotWritable};
   if (request.history) {
     answer.text = request.json ? plain_json(history) : history_text(history, view);
   } else if (request.json) {
@@ -85,13 +68,6 @@ Result<Answer> ask(StatusClient& client, const StatusRequest& request) {
     answer.text += name.empty() ? overview_text(topology, view) : group_text(group, history, view);
   }
   return answer;
-}
-
-// An answer of another version may lack what is shown.
-Result<Answer> ask_safely(StatusClient& client, const StatusRequest& request) try {
-  return ask(client, request);
-} catch (const Json::exception& error) {
-  return fail("Could not parse the sentinel's reply; does it run another version? ({})", error.what());
 }
 
 void print(std::string_view text) {
@@ -111,7 +87,31 @@ std::string drawn(std::string_view text, size_t rows) {
   return picture.append(kClearBelow);
 }
 
-int watch(boost::asio::io_context& io, StatusClient& client, const StatusRequest& request) {
+}  // namespace
+
+bool wants_colours() {
+  const char* terminal = std::getenv("TERM");
+  return on_terminal() && std::getenv("NO_COLOR") == nullptr && terminal != nullptr &&
+         std::string_view(terminal) != "dumb";
+}
+
+StatusView terminal_view(int64_t now_unix_ms) {
+  return {.now_unix_ms = now_unix_ms, .width = terminal_size().ws_col, .colours = wants_colours()};
+}
+
+std::string plain_json(const Json& json) {
+  return json.dump(-1, ' ', on_terminal(), Json::error_handler_t::replace) + "\n";
+}
+
+// An answer of another version may lack what is shown.
+Result<StatusAnswer> ask_status(StatusClient& client, const StatusRequest& request) try {
+  return ask(client, request);
+} catch (const Json::exception& error) {
+  return fail("Could not parse the sentinel's reply; does it run another version? ({})", error.what());
+}
+
+int watch_status(boost::asio::io_context& io, const std::function<Result<StatusAnswer>()>& ask, bool json,
+                 int no_answer) {
   bool stopped = false;
   boost::asio::signal_set signals(io, SIGINT, SIGTERM);
   signals.async_wait([&](boost::system::error_code error, int) {
@@ -119,15 +119,15 @@ int watch(boost::asio::io_context& io, StatusClient& client, const StatusRequest
     stopped = true;
     io.stop();  // also ends the wait for an answer
   });
-  const bool draws = on_terminal() && !request.json;
+  const bool draws = on_terminal() && !json;
   if (draws) print(kBeginWatch);
-  int status = kNoAnswer;
+  int status = no_answer;
   while (!stopped && !std::ferror(stdout)) {
-    const auto answer = ask_safely(client, request);
+    const auto answer = ask();
     if (stopped) break;
-    status = answer ? answer->status : kNoAnswer;
+    status = answer ? answer->status : no_answer;
     const std::string text = answer ? answer->text : answer.error().text + "; retrying\n";
-    print(draws ? drawn(text, terminal_size().ws_row) : request.json && !answer ? "" : text);
+    print(draws ? drawn(text, terminal_size().ws_row) : json && !answer ? "" : text);
     io.restart();
     const auto next = std::chrono::steady_clock::now() + kWatchPeriod;
     while (!stopped && io.run_one_until(next) > 0) {
@@ -136,8 +136,6 @@ int watch(boost::asio::io_context& io, StatusClient& client, const StatusRequest
   if (draws) print(kEndWatch);
   return status;
 }
-
-}  // namespace
 
 int run_status(std::span<const std::string> words) {
   const char* password = std::getenv("REDISCLI_AUTH");
@@ -167,8 +165,8 @@ int run_status(std::span<const std::string> words) {
     if (!used) return refuse(used.error().text);
   }
   StatusClient client(io, request->sentinel, login, encryption ? &*encryption : nullptr);
-  if (request->watch) return watch(io, client, *request);
-  const auto answer = ask_safely(client, *request);
+  if (request->watch) return watch_status(io, [&] { return ask_status(client, *request); }, request->json, kNoAnswer);
+  const auto answer = ask_status(client, *request);
   if (!answer) return refuse(answer.error().text);
   print(answer->text);
   return answer->status;

@@ -67,7 +67,8 @@ def test_the_sample_of_the_proxy_shows_every_option_with_its_default(tmp_path):
 def test_each_unit_has_its_manual_page(tmp_path):
     assert run(DEPLOY / "package/manuals", BIN, tmp_path) == (0, "")
     pages = {path.name.removesuffix(".1.gz"): gzip.decompress(path.read_bytes()).decode() for path in tmp_path.iterdir()}
-    assert set(pages) == {unit.name.removesuffix("@.service") for unit in DEPLOY.glob("systemd/*.service")}
+    assert set(pages) == {"holdfast", *(unit.name.removesuffix("@.service") for unit in DEPLOY.glob("systemd/*.service"))}
+    assert '.SS "holdfast init member HOST...' in pages["holdfast"] and r"\fB\-\-password\-file FILE\fR" in pages["holdfast"]
     assert r"\fBproxy\-hold\-time 30000\fR" in pages["holdfast-proxy"]
     assert r"/etc/holdfast/proxy\-NAME.conf" in pages["holdfast-proxy"]
 

@@ -88,13 +88,12 @@ def test_a_volume_snapshot_restores_the_recommended_group() -> None:
 
 @pytest.mark.ci
 def test_the_recommended_sample_becomes_a_cache() -> None:
-    uncomment = "sed -i '/^# strict-mode no/,$ s/^# //' 6379.conf\n"
     with Machines("db1", "db2", "db3") as members:
         for member in members:
-            recommended.run_step(member, recommended.START_MEMBER.replace("systemctl", uncomment + "systemctl"), members)
-        another_port = "sed -i 's/^port .*/port 7000/' proxy-6379.conf\n"
-        recommended.run_step(members[0], recommended.START_PROXY.replace("systemctl", another_port + "systemctl"), members)
-        with recommended.client_on(members[0], 7000) as client:
+            recommended.start_member(member, members, "--cache")
+        recommended.run_step(members[0], recommended.START_PROXY, members)
+        members[0].run("holdfast status --wait")
+        with recommended.client_on(members[0], 7379) as client:
             poll(lambda: client.set("page", "cached"), 60, "the group accepts a write")
             expected = {"strict-mode": "no", "appendonly": "no", "save": "", "maxmemory-policy": "allkeys-lru"}
             assert {name: client.config_get(name)[name] for name in expected} == expected

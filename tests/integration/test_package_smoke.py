@@ -3,15 +3,17 @@
 test_package.py, in the release gate, covers the rest of the package.
 """
 
+import re
 import shutil
 
 import pytest
 
 import recommended
+from client_load import PASSWORD
 from harness import poll
 from machine_network import Machines
 from machines import Machine, available
-from packages import INSTALL, machine_with_packages, make_packages, needs_release_build, start_group
+from packages import machine_with_packages, make_packages, needs_release_build, start_group
 
 pytestmark = [pytest.mark.ours, needs_release_build]
 
@@ -40,21 +42,20 @@ def test_an_installed_group_fails_over():
         assert machine.run("systemctl list-units --no-legend --failed 'holdfast-*'") == ""
 
 
-def install_package(machine: Machine) -> None:
+def copy_package(machine: Machine) -> None:
     (package,) = make_packages().glob("holdfast_*.deb")
-    folder = machine.root / "root/build/release/packages"
-    folder.mkdir(parents=True)
-    shutil.copy(package, folder)
-    machine.run(INSTALL)
+    shutil.copy(package, machine.root / "root")
 
 
 @pytest.mark.skipif(available() is not None, reason=str(available()))
 def test_the_install_guide_ends_with_a_crash_that_a_plain_client_does_not_notice() -> None:
-    with Machines("db1", "db2", "db3", "app", install=install_package) as machines:
+    with Machines("db1", "db2", "db3", "app", install=copy_package) as machines:
         *members, application = machines
-        recommended.start(members, application)
-        poll(lambda: "3 of 3 sentinels are up" in recommended.run_step(application, recommended.SHOW_STATUS, members, check=False),
-             60, "the status shows the group", 0.2)
+        for typed in (recommended.ON_A_MEMBER + recommended.KILL_NODE, recommended.ON_THE_APPLICATION_HOST):
+            assert len(typed.splitlines()) <= 3 and not re.search("[;|&]", typed)
+        for member in members:
+            assert PASSWORD not in recommended.run_step(member, recommended.ON_A_MEMBER, members)
+        assert "healthy" in recommended.run_step(application, recommended.ON_THE_APPLICATION_HOST, members)
         for member in members:
             for port in (6379, 26379):
                 assert "NOAUTH" in application.run(f"redis-cli -h {member.name} -p {port} ping")

@@ -55,8 +55,9 @@ def http_status(machine: Machine, port: int, path: str, password: str = "") -> i
 
 def assert_monitored(machine: Machine, port: int, monitor: Machine) -> None:
     """Another host reaches the metrics only with HTTP's own password, and the health checks without one."""
+    http_password = (machine.root / "etc/holdfast/http-password").read_text().strip()
     with monitor:
-        poll(lambda: http_status(machine, port, "/metrics", recommended.HTTP_PASSWORD) == 200, 20, "the metrics are served")
+        poll(lambda: http_status(machine, port, "/metrics", http_password) == 200, 20, "the metrics are served")
         assert [http_status(machine, port, "/metrics", password) for password in ("", PASSWORD)] == [401, 401]
         assert http_status(machine, port, "/livez") == 200
 
@@ -75,13 +76,13 @@ def test_the_servers_can_be_monitored_and_never_write_to_etc() -> None:
         *members, application = machines
         before = {}
         for machine in machines:
-            guide = recommended.START_PROXY if machine is application else recommended.START_MEMBER
-            configure, command, arguments = guide.rpartition("systemctl")
-            recommended.run_step(machine, configure, members)
+            recommended.run_step(machine, recommended.START_PROXY if machine is application else recommended.START_MEMBER, members)
+            machine.run("systemctl stop 'holdfast-*@*'")
             if machine in (members[0], application):
                 machine.run("mount --bind -o ro /etc/holdfast /etc/holdfast")
             before[machine] = files_in_etc(machine)
-            machine.run(command + arguments)
+        for machine in machines:
+            machine.run(f"systemctl start {'holdfast-proxy@6379' if machine is application else UNITS}")
         wait_complete(members)
         for machine, port in ((members[0], 9379), (members[0], 9369), (application, 9359)):
             assert_monitored(machine, port, members[1])
@@ -119,6 +120,16 @@ def install_previous(machine: Machine) -> None:
         (machine.root / SAMPLES / f"{role}.conf").write_bytes(sample)
 
 
+def start_previous(members: list[Machine], application: Machine) -> None:
+    """Follows the previous release's own guide."""
+    guide = subprocess.check_output(["git", "show", f"{PREVIOUS_COMMIT}:docs/operating/install.md"], cwd=ROOT, text=True)
+    names = " ".join(member.name for member in members)
+    for machine in (*members, application):
+        place = "the application host" if machine is application else "every member"
+        commands = guide.partition(f"```sh on {place}\n")[2].partition("```")[0]
+        machine.run(commands.replace("10.0.0.1 10.0.0.2 10.0.0.3", names).replace("123456", PASSWORD))
+
+
 @needs_machines
 @needs_previous
 @pytest.mark.ci
@@ -136,7 +147,7 @@ def test_a_group_of_the_previous_release_adopts_the_samples_and_rolls_back() -> 
             wait_complete(members)
             assert identity(member) == before
 
-        recommended.start(members, application)
+        start_previous(members, application)
         wait_complete(members)
         with undisturbed_client(application):
             for member in members:

@@ -86,7 +86,8 @@ def test_the_demo_runs_without_redis(root):
 
 
 def test_the_group_of_the_readme_fails_over(root, tree):
-    tour = "".join(block.text for block in blocks(tree / "README.md"))
+    start, crash = (block.text for block in blocks(tree / "README.md"))
+    tour = f"{start.strip()} &\nuntil bin/holdfast status; do sleep 0.2; done\n{crash}"
     assert "bar" in run_in(root, f"cd '{UNPACKED}'\n{tour}").splitlines()
 
 

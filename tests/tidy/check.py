@@ -31,7 +31,7 @@ import private_names
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LAYERS = {"common": {"common"}, "node": {"common", "node"}, "sentinel": {"common", "sentinel"}}
-IO_FOLDERS = r"common/(net|tls|http|server|handlers)/|([a-z]+|sentinel/proxy)/io/|(node|sentinel)/main\.cc"
+IO_FOLDERS = r"common/(net|tls|http|server|handlers)/|([a-z]+|sentinel/(proxy|cli))/io/|(node|sentinel)/main\.cc"
 # An included library and the only places for it.
 LIBRARY_HOMES = {
     r"boost/(asio|beast)": IO_FOLDERS,
@@ -43,13 +43,13 @@ LIBRARY_HOMES = {
 # What is called, a name for it, and the only places for it. `io` folders drive the pure code, so they may do all.
 CALL_HOMES = [
     (r"(steady|system|high_resolution)_clock::now|\bclock_gettime\s*\(|\bgettimeofday\s*\(|(?<![\w.>])time\s*\((NULL|nullptr|0|&)",
-     "reads a clock", r"common/(time|log)/|([a-z]+|sentinel/proxy)/io/"),
+     "reads a clock", r"common/(time|log)/|([a-z]+|sentinel/(proxy|cli))/io/"),
     (r"std::random_device|(?<![\w.:>])s?rand\s*\(|\bgetrandom\s*\(|\barc4random", "makes random numbers",
-     r"common/base/random|([a-z]+|sentinel/proxy)/io/"),
+     r"common/base/random|([a-z]+|sentinel/(proxy|cli))/io/"),
     (r"(?<!\w)fopen\s*\(|(?<![\w)>])::open(at)?\s*\(|std::[io]?fstream|std::filesystem::(remove|rename|create)",
-     "touches a file", r"common/(fs|log|process)/|([a-z]+|sentinel/proxy)/io/"),
+     "touches a file", r"common/(fs|log|process)/|([a-z]+|sentinel/(proxy|cli))/io/"),
     (r"std::(jthread|thread|mutex|condition_variable)\b", "uses threads",
-     r"common/(http|log|memory|net|tls|server|fs|process)/|([a-z]+|sentinel/proxy)/io/|(node|sentinel)/main\.cc|node/(formats|snapshot|persistence)/"),
+     r"common/(http|log|memory|net|tls|server|fs|process)/|([a-z]+|sentinel/(proxy|cli))/io/|(node|sentinel)/main\.cc|node/(formats|snapshot|persistence)/"),
     (r"std::(counting|binary)_semaphore\b|\bsem_t\b", "uses a semaphore other than process::Semaphore", r"common/process/semaphore\."),
 ]
 LONG_FILE = 500

@@ -28,6 +28,8 @@ def add_programs(binaries: Path, tree: Path) -> set[Path]:
     originals = {REDIS_CLI} | add_program(REDIS_CLI, tree, unused=("libsystemd.so.0", "libatomic.so.1"))
     for name in PROGRAMS:
         originals |= add_program(binaries / name, tree)
+    for name in ("holdfast", "holdfast-proxy"):
+        (tree / "bin" / name).symlink_to("holdfast-sentinel")
     # The backup script must find redis-cli and holdfast-node even if bin/ is not on the PATH.
     backup = Path(shutil.copy(ROOT / "deploy/backup/holdfast-backup", tree / "bin"))
     backup.write_text(backup.read_text().replace("\nset -eu\n", '\nset -eu\nPATH=$(dirname "$(realpath "$0")"):$PATH\n'))
@@ -58,7 +60,7 @@ def add_documentation(tree: Path) -> None:
     tour = re.search(r"^## Try a failover yourself\n.*?^(```.*?)^## ", (ROOT / "README.md").read_text(), re.M | re.S)
     if not tour:
         raise PackError("README.md has no section 'Try a failover yourself', from which the tarball's README takes its commands.")
-    commands = re.sub(r"PATH=\S*:\$PATH", "PATH=$PWD/bin:$PATH", tour[1])
+    commands = tour[1].replace("build/dev/bin/", "bin/").replace("redis-cli ", "bin/redis-cli ")
     (tree / "README.md").write_text((HERE / "README.md.in").read_text().replace("@TOUR@\n\n", commands))
 
 

@@ -12,6 +12,7 @@
 #include "common/config/option_list.h"
 #include "common/config/password_warnings.h"
 #include "common/config/read_sources.h"
+#include "common/config/service_user.h"
 #include "common/link/trunk_end.h"
 #include "common/log/log.h"
 #include "common/net/socket.h"
@@ -126,7 +127,8 @@ void print_help(std::span<const std::string> part) {
     add_proxy_rows(registry, options);
     return print(stdout, config::list_options(registry, part.front()));
   }
-  print(stdout, R"(Usage: holdfast-sentinel [CONFIG_FILE] --proxy [OPTION]...
+  print(stdout, R"(Usage: holdfast-proxy [CONFIG_FILE] [OPTION]...
+   or: holdfast-sentinel [CONFIG_FILE] --proxy [OPTION]...
 
 Gives clients one address that always leads to the primary, and keeps their
 connections open during a failover. The proxy neither monitors nor votes, and it
@@ -172,6 +174,11 @@ int start(const config::CommandLine& line, std::span<const std::string> argument
     options.dir = as_server.dir;  // which is absolute now that the process has changed into it
     for (const config::LateMistake& mistake : ProxyPasswords(fs, options).load()) {
       found.errors.push_back(config::error_of(mistake, *sources, registry, fs));
+    }
+    if (predecessor == nullptr) {
+      for (const config::LateMistake& mistake : config::unreadable_by_service(line.config_file, registry)) {
+        found.errors.push_back(config::error_of(mistake, *sources, registry, fs));
+      }
     }
     config::add_later(report, std::move(found), *sources, registry, fs);
   }

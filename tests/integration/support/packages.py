@@ -20,11 +20,10 @@ needs_release_build = pytest.mark.skipif(BIN.parent.name not in ("dev", "release
 
 
 def _block_with(text):
-    return next(block.text for block in blocks("docs/operating/install.md") if text in block.text)
+    return next(block.text for page in ("docs/operating/install.md", "docs/reference/packages.md") for block in blocks(page) if text in block.text)
 
 
-# The last command of this block installs what the others have made.
-*MAKE, INSTALL = _block_with("--target deb").splitlines()
+MAKE = _block_with("--target deb").splitlines()
 
 
 def make_packages():

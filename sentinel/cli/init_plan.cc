@@ -1,0 +1,325 @@
+#include "sentinel/cli/init_plan.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "common/access/password.h"
+#include "sentinel/cli/recommended.h"
+#include "sentinel/status/terminal_text.h"
+
+namespace holdfast::sentinel::cli {
+
+namespace {
+
+template <class Value, class Key>
+Value found_in(const std::map<Key, Value>& map, const std::type_identity_t<Key>& key) {
+  const auto found = map.find(key);
+  return found == map.end() ? Value() : found->second;
+}
+
+Service with_present_config(Service service, const InitFacts& facts) {
+  service.config = ConfigText(found_in(facts.files, service.config_file));
+  return service;
+}
+
+// Returns whether the config file is missing, or says only what the package has put there.
+bool is_unused(const Service& service, const InitFacts& facts) {
+  const auto directives = service.config.all({});
+  return directives.empty() || directives == ConfigText(found_in(facts.package_samples, service.role)).all({});
+}
+
+std::string configured_group(const Service& service) {
+  return service.config.value(service.role == Role::proxy ? "proxy-group" : "group-name");
+}
+
+// Returns whether the config file stems from the recommended samples, so that init can update it in place.
+bool is_recommended(const Service& service) {
+  const char* option = service.role == Role::proxy ? "sentinel-pass-file" : "requirepass-file";
+  return !configured_group(service).empty() && service.config.value(option) == kPasswordFile;
+}
+
+bool lists_this_host(const std::vector<std::string>& members, const InitFacts& facts) {
+  return std::ranges::any_of(members, [&](const std::string& name) { return facts.own_names.contains(name); });
+}
+
+Service proxy_to_init(const Request& request, const InitFacts& facts) {
+  const std::string prefix = fmt::format("{}/proxy-", kConfigDirectory), suffix = ".conf";
+  for (const auto& [path, text] : facts.files) {
+    if (!path.starts_with(prefix) || !path.ends_with(suffix)) continue;
+    const std::string instance = path.substr(prefix.size(), path.size() - prefix.size() - suffix.size());
+    const Service proxy = with_present_config(installed_service(Role::proxy, instance), facts);
+    const bool matches = (request.port == 0 || request.port == proxy.config.port("port", kNodePort)) &&
+                         (request.group.empty() || request.group == configured_group(proxy));
+    if (matches && is_recommended(proxy)) return proxy;
+  }
+  const UnitState node = found_in(facts.units, installed_service(Role::node, std::to_string(kNodePort)).unit);
+  const bool beside_node = node.active || node.enabled || lists_this_host(request.operands, facts);
+  const uint16_t port = request.port != 0 ? request.port : beside_node ? kSecondProxyPort : kNodePort;
+  return with_present_config(installed_service(Role::proxy, std::to_string(port)), facts);
+}
+
+class Planner {
+ public:
+  Planner(const Request& request, const InitFacts& facts)
+      : request_(request), facts_(facts), present_(services_to_init(request, facts)) {}
+
+  Result<InitPlan> plan() {
+    if (retires_host(request_, facts_)) return retire();
+    Result<> valid = choose_group();
+    if (valid && is_member()) valid = check_data();
+    if (!valid) return std::unexpected(valid.error());
+    check_names();
+    plan_passwords();
+    for (const auto& [path, text] : facts_.tls_files) write(path, text);
+    for (const Service& service : present_) {
+      plan_service(service);
+      if (auto free = check_ports(service, plan_.services.back()); !free) return std::unexpected(free.error());
+    }
+    check_other_nodes();
+    if (plan_.files.empty() && plan_.actions.empty()) plan_.concerns.clear();
+    return plan_;
+  }
+
+ private:
+  bool is_member() const { return request_.command == Command::init_member; }
+  bool is_new() const { return !is_recommended(present_.back()); }
+  UnitState state_of(const Service& service) const { return found_in(facts_.units, service.unit); }
+
+  template <class... Args>
+  void concern(fmt::format_string<Args...> format, Args&&... args) {
+    plan_.concerns.push_back(fmt::format(format, std::forward<Args>(args)...));
+  }
+
+  void write(const std::string& path, const std::string& text) {
+    if (!facts_.files.contains(path) || facts_.files.at(path) != text) plan_.files[path] = text;
+  }
+
+  // The node stops first, so that its sentinel can vote in the handover.
+  InitPlan retire() {
+    for (auto service = present_.rbegin(); service != present_.rend(); ++service) {
+      const UnitState state = state_of(*service);
+      if (state.active || state.enabled) plan_.actions.push_back({UnitAction::Kind::disable, *service});
+    }
+    if (plan_.actions.empty()) return plan_;
+    concern("This host is not among the new members, so it leaves the group. Its services stop, and its data stays.");
+    if (facts_.stop_obstacle) concern("No host should be stopped now. {}", *facts_.stop_obstacle);
+    return plan_;
+  }
+
+  Result<> choose_group() {
+    group_ = request_.group;
+    for (const Service& service : present_) {
+      const std::string configured = configured_group(service);
+      if (!is_recommended(service)) {
+        if (service.role == Role::proxy || configured.empty()) continue;
+        return fail("{} joins a group without using {}, so init cannot maintain it. Edit its group-members yourself.",
+                    service.config_file, kPasswordFile);
+      }
+      if (!group_.empty() && group_ != configured) {
+        return fail("{} belongs to the group {}. Leave out --group, or move that file away to start again.",
+                    service.config_file, printable(configured));
+      }
+      group_ = configured;
+    }
+    if (group_.empty() && !is_member()) group_ = local_node().config.value("group-name");
+    if (group_.empty()) group_ = default_group_name();
+    return {};
+  }
+
+  Service local_node() const {
+    return with_present_config(installed_service(Role::node, std::to_string(kNodePort)), facts_);
+  }
+
+  Result<> check_data() {
+    const Service& node = present_.back();
+    if (!is_new()) {
+      if (!request_.cache || !node.config.enables("strict-mode")) return {};
+      return fail("This member already runs in strict mode, which init does not change. Leave out --cache, or edit {}.",
+                  node.config_file);
+    }
+    const bool has_aof = facts_.data_files.contains("appendonlydir"), has_rdb = facts_.data_files.contains("dump.rdb");
+    if (request_.cache ? has_aof : has_rdb && !has_aof) {
+      return fail("The data in {} is in {}, which the new configuration would not load. {}", node.directory,
+                  request_.cache ? "an AOF" : "dump.rdb",
+                  request_.cache
+                      ? "Stop the node and empty that directory, or leave out --cache."
+                      : "Run CONFIG SET appendonly yes on the node first, or stop it and empty that directory.");
+    }
+    if (has_aof || has_rdb || state_of(node).active) {
+      concern("This host already has a node with data in {}. If the group chooses another primary, that replaces it.",
+              node.directory);
+    }
+    return {};
+  }
+
+  void check_names() {
+    const std::vector<std::string>& hosts = request_.operands;
+    const std::vector<std::string> before = is_new() ? std::vector<std::string>() : listed_members(present_[0].config);
+    if (std::ranges::is_permutation(before, hosts)) return;
+    std::vector<std::string> own;
+    size_t kept = 0;
+    for (const std::string& host : hosts) {
+      const bool was_listed = std::ranges::find(before, host) != before.end();
+      kept += was_listed ? 1 : 0;
+      if (facts_.own_names.contains(host)) own.push_back(host);
+      if (!was_listed && facts_.unresolved_names.contains(host)) {
+        concern("The name {} does not resolve. Check its spelling, or add it to DNS or /etc/hosts.", host);
+      }
+    }
+    if (!is_member()) return;
+    if (own.empty())
+      concern("None of the members is an address of this host. List this host too, unless it is behind NAT.");
+    if (own.size() > 1) concern("{} are the same host, but each member needs its own.", fmt::join(own, " and "));
+    if (facts_.group_serves && !before.empty() && 2 * kept <= before.size()) {
+      concern(
+          "The new list keeps only {} of {} members, so the group could lose its majority. Replace fewer at a time.",
+          kept, before.size());
+    }
+  }
+
+  // The derived files follow a corrected password, but not one that has been changed by editing the file.
+  void plan_passwords() {
+    const access::Passwords before = found_in(facts_.passwords, kPasswordFile);
+    const bool given = !facts_.new_password.empty() && facts_.new_password != before;
+    const access::Passwords& password = given ? facts_.new_password : before;
+    if (given) write(kPasswordFile, fmt::format("{}\n", fmt::join(password, "\n")));
+    const bool corrects = given && !before.empty() && std::ranges::find_first_of(before, password) == before.end();
+    if (corrects) concern("The new password replaces the one in {}.", kPasswordFile);
+    for (const auto& [path, purpose] : {std::pair(kAppPasswordFile, "app"), std::pair(kHttpPasswordFile, "http")}) {
+      access::Passwords derived = found_in(facts_.passwords, path);
+      if (derived.empty() || (corrects && derived == access::Passwords{derived_password(before[0], group_, purpose)})) {
+        derived = {derived_password(password.at(0), group_, purpose)};
+        write(path, derived[0] + "\n");
+      }
+      if (std::string_view(path) == kAppPasswordFile) app_passwords_ = derived;
+    }
+  }
+
+  ConfigText fresh_config(const Service& present) {
+    if (!is_unused(present, facts_)) {
+      const std::string backup = present.config_file + ".before-init";
+      concern("{} has been edited. It will be replaced, and saved as {}.", present.config_file, backup);
+      write(backup, facts_.files.at(present.config_file));
+    }
+    ConfigText config = recommended_config(present.role, group_, request_.cache);
+    if (present.role == Role::node) declare_app_user(config);
+    if (present.role != Role::proxy) return config;
+    config.set("port", {present.unit.substr(present.unit.find('@') + 1)});
+    if (facts_.used_ports.contains(config.port("http-port")) && !state_of(present).active) {
+      plan_.warnings.push_back(fmt::format("Port {} is in use, so this proxy has no HTTP port. Set one in {}.",
+                                           config.value("http-port"), present.config_file));
+      config.remove("http-port");
+    }
+    const ConfigText node = local_node().config;
+    if (node.enables("tls-replication") && node.value("tls-cert-file") == kCertificateFile)
+      enable_tls(config, Role::proxy);
+    return config;
+  }
+
+  void plan_service(const Service& present) {
+    Service wanted = present;
+    if (!is_recommended(present)) wanted.config = fresh_config(present);
+    set_members(wanted.config, wanted.role, request_.operands);
+    if (request_.has_tls()) enable_tls(wanted.config, wanted.role);
+    if (wanted.role == Role::node) set_app_passwords(wanted.config, app_passwords_);
+    const bool changes = wanted.config.text() != present.config.text();
+    if (changes) write(wanted.config_file, wanted.config.text());
+    plan_.services.push_back(wanted);
+
+    const UnitState state = state_of(present);
+    const bool is_node = wanted.role == Role::node;
+    if (!state.active || !(state.outdated || (is_node ? node_must_restart(present, wanted) : changes))) {
+      if (!state.active || !state.enabled) plan_.actions.push_back({UnitAction::Kind::start, wanted});
+      return;
+    }
+    const bool reloads = wanted.role == Role::proxy && is_recommended(present);
+    plan_.actions.push_back({reloads ? UnitAction::Kind::reload : UnitAction::Kind::restart, wanted});
+    if (!is_node) return;
+    if (facts_.stop_obstacle)
+      concern("The node must restart, but no host should be stopped now. {}", *facts_.stop_obstacle);
+    if (facts_.group_serves && wanted.config.enables("tls-replication") && !present.config.enables("tls-replication")) {
+      concern("Members with TLS cannot reach those without it, so clients may fail until all hosts have it.");
+    }
+  }
+
+  // A node uses the list of members only to recognize its own group, for which one common entry is enough. It therefore keeps
+  // running while a member is replaced, when the group can least afford to lose another.
+  static bool node_must_restart(const Service& present, const Service& wanted) {
+    const std::vector<std::string> before = listed_members(present.config), after = listed_members(wanted.config);
+    if (std::ranges::find_first_of(before, after) == before.end()) return true;
+    ConfigText relisted = present.config;
+    set_members(relisted, Role::node, after);
+    return relisted.text() != wanted.config.text();
+  }
+
+  Result<> check_ports(const Service& present, const Service& wanted) const {
+    const std::vector<uint16_t> own = state_of(present).active ? present.listening_ports() : std::vector<uint16_t>();
+    for (const uint16_t port : wanted.listening_ports()) {
+      if (wanted.role == Role::proxy && port == kNodePort && lists_this_host(request_.operands, facts_)) {
+        return fail("This host is a member, so its node needs port {}. Give the proxy another one, such as --port {}.",
+                    port, kSecondProxyPort);
+      }
+      if (!facts_.used_ports.contains(port) || std::ranges::find(own, port) != own.end()) continue;
+      return fail("The {} needs port {}, but another program listens there. 'ss -ltnp sport = {}' names it. {}",
+                  name_of(wanted.role), port, port,
+                  wanted.role == Role::proxy ? "Stop it, or use --port." : "Stop it, or give it another port.");
+    }
+    return {};
+  }
+
+  void check_other_nodes() {
+    const std::vector<Probe>& nodes = facts_.other_nodes;
+    const auto accepting = std::ranges::find(nodes, Fault::none, &Probe::fault);
+    for (const Probe& node : nodes) {
+      if (node.fault != Fault::wrong_password && node.fault != Fault::closed) continue;
+      const Explanation trouble = explain(node, "");
+      const bool blames_this_host = accepting == nodes.end() && (is_new() || plan_.files.contains(kPasswordFile));
+      (blames_this_host ? plan_.concerns : plan_.warnings)
+          .push_back(trouble.cause + " " +
+                     (node.fault == Fault::closed ? trouble.next_step : "All hosts need the same one."));
+    }
+    if (accepting == nodes.end()) return;
+    const std::string member = accepting->server.member;
+    if (is_member() && is_new() && is_strict(*accepting) == request_.cache) {
+      concern("{} is {}a cache, and all members must be alike. {} --cache.", member, request_.cache ? "not " : "",
+              request_.cache ? "Leave out" : "Add");
+    }
+    if (!plan_.files.contains(kAppPasswordFile) || (is_member() && !is_new())) return;
+    const auto hashes = app_hashes(*accepting);
+    if (!hashes) {
+      plan_.warnings.push_back(fmt::format(
+          "{} has no user '{}'. Copy the 'user' line of a new member's 6379.conf to it.", member, kAppUser));
+    } else if (!access::matches_any(*hashes, app_passwords_[0])) {
+      plan_.warnings.push_back(
+          fmt::format("The user '{}' has another password on {}. Copy {} and {} from there, and run init again.",
+                      kAppUser, member, kAppPasswordFile, kHttpPasswordFile));
+    }
+  }
+
+  const Request& request_;
+  const InitFacts& facts_;
+  const std::vector<Service> present_;
+  std::string group_;
+  access::Passwords app_passwords_;
+  InitPlan plan_;
+};
+
+}  // namespace
+
+// The sentinel comes first, because it must know a new list before the node does.
+std::vector<Service> services_to_init(const Request& request, const InitFacts& facts) {
+  if (request.command == Command::init_proxy) return {proxy_to_init(request, facts)};
+  return {with_present_config(installed_service(Role::sentinel, std::to_string(kSentinelPort)), facts),
+          with_present_config(installed_service(Role::node, std::to_string(kNodePort)), facts)};
+}
+
+bool retires_host(const Request& request, const InitFacts& facts) {
+  const Service sentinel = services_to_init(request, facts).front();
+  return request.command == Command::init_member && is_recommended(sentinel) &&
+         lists_this_host(listed_members(sentinel.config), facts) && !lists_this_host(request.operands, facts);
+}
+
+Result<InitPlan> plan_init(const Request& request, const InitFacts& facts) { return Planner(request, facts).plan(); }
+
+}  // namespace holdfast::sentinel::cli

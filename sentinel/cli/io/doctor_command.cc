@@ -1,0 +1,88 @@
+// `holdfast doctor` gathers the facts from which sentinel/cli/diagnosis.h concludes.
+#include <algorithm>
+
+#include "common/config/password_file.h"
+#include "sentinel/cli/diagnosis.h"
+#include "sentinel/cli/io/children.h"
+#include "sentinel/cli/io/commands.h"
+#include "sentinel/cli/io/group_client.h"
+#include "sentinel/cli/io/host.h"
+#include "sentinel/cli/io/terminal.h"
+#include "sentinel/cli/recommended.h"
+
+namespace holdfast::sentinel::cli {
+
+namespace {
+
+std::vector<ServiceFacts> examine_services(const std::vector<Service>& services) {
+  std::map<std::string, UnitState> units = read_units();
+  std::vector<ServiceFacts> all;
+  for (const Service& service : services) {
+    const Finished checked = check_service(service);
+    ServiceFacts facts{.service = service, .valid = checked.succeeded, .check_output = checked.output};
+    if (!service.unit.empty()) {
+      facts.active = units[service.unit].active;
+      facts.enabled = units[service.unit].enabled;
+    }
+    if (const auto space = PosixFileSystem().space(service.data_directory()); space && service.role != Role::proxy) {
+      facts.space = *space;
+    }
+    std::ranges::copy_if(service.listening_ports(), std::back_inserter(facts.used_ports), is_port_in_use);
+    all.push_back(std::move(facts));
+  }
+  return all;
+}
+
+ConnectionFacts examine_connections(const GroupClient& client, const std::vector<ServiceFacts>& services,
+                                    bool is_installed) {
+  ConnectionFacts facts{.target = client.target()};
+  const auto probe = [&](const std::vector<Server>& servers) {
+    for (Probe& one : client.probe(servers)) {
+      const auto is_its_unit = [&](const ServiceFacts& own) {
+        return !own.active && own.service.role == one.server.role &&
+               own.service.member_port() == one.server.address.port;
+      };
+      if (one.fault == Fault::refused && std::ranges::any_of(services, is_its_unit) &&
+          locate_host(one.server.address.host) == Whereabouts::here) {
+        facts.stopped_here.push_back(one.server);
+      }
+      (one.server.role == Role::node ? facts.nodes : facts.sentinels).push_back(std::move(one));
+    }
+  };
+  std::vector<Server> configured = facts.target.sentinels;
+  configured.insert(configured.end(), facts.target.nodes.begin(), facts.target.nodes.end());
+  probe(configured);
+  if (const Probe* best = best_view(facts.sentinels)) probe(further_servers(facts.target, *view_of(*best)));
+  PosixFileSystem fs;
+  if (is_installed) facts.app_passwords = config::read_passwords(fs, kAppPasswordFile).value_or(access::Passwords());
+  return facts;
+}
+
+}  // namespace
+
+Result<int> doctor_command(const Request& request) {
+  const auto services = find_services(request);
+  if (!services) return std::unexpected(services.error());
+  if (services->empty() && request.host.empty()) {
+    return fail(
+        "No Holdfast service is enabled on this host. Set one up with 'holdfast init', or use --config or --host.");
+  }
+  const auto target = target_of(*services, request);
+  if (!target) return std::unexpected(target.error());
+  const std::vector<ServiceFacts> examined = examine_services(*services);
+  std::vector<Finding> findings = diagnose_host(examined);
+  if (!target->sentinels.empty()) {
+    if (const auto client = GroupClient::open(request)) {
+      const bool is_installed = request.host.empty() && !services->front().unit.empty();
+      std::ranges::move(diagnose_group(examine_connections(*client, examined, is_installed)),
+                        std::back_inserter(findings));
+    } else {
+      findings.push_back(
+          {Finding::Level::problem, "The connections to the members cannot be checked.", client.error().text});
+    }
+  }
+  write_output(diagnosis_text(findings, wants_colours()));
+  return has_problem(findings) ? 1 : 0;
+}
+
+}  // namespace holdfast::sentinel::cli

@@ -1,0 +1,32 @@
+// Finds out what is installed and running on this host.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "common/base/result.h"
+#include "sentinel/cli/init_plan.h"
+#include "sentinel/cli/request.h"
+#include "sentinel/cli/service.h"
+
+namespace holdfast::sentinel::cli {
+
+std::string programs_directory();
+std::string default_dev_directory();
+bool has_systemd();
+
+// Returns the units of nodes, sentinels and proxies that are enabled or active, or that systemd keeps restarting.
+std::map<std::string, UnitState> read_units();
+
+// Returns the services of --config, or else of the systemd units, of the chart's pod, or of `holdfast dev`. Each one's
+// configuration contains its included files.
+Result<std::vector<Service>> find_services(const Request& request);
+
+bool is_port_in_use(uint16_t port);
+
+enum class Whereabouts : uint8_t { here, elsewhere, unresolved };
+Whereabouts locate_host(const std::string& name);
+
+}  // namespace holdfast::sentinel::cli

@@ -1,0 +1,96 @@
+// `holdfast status`
+#include <algorithm>
+
+#include "sentinel/cli/io/commands.h"
+#include "sentinel/cli/io/group_client.h"
+#include "sentinel/cli/io/terminal.h"
+#include "sentinel/status/terminal_text.h"
+#include "sentinel/status/view_text.h"
+
+namespace holdfast::sentinel::cli {
+
+namespace {
+
+// The sentinel that has replied is marked as "this one", which would be misleading on another host.
+void unmark_sentinel(Json& status) {
+  for (Json& group : status.at("groups")) {
+    for (Json& member : group.at("members")) {
+      if (member.at("sentinel").is_object()) member["sentinel"]["is_this"] = false;
+    }
+  }
+}
+
+Result<StatusAnswer> answer_from(const GroupClient& client, const GroupView& view, bool json) {
+  if (!view.status) {
+    auto answer = client.classic_status(view.source, json);
+    if (!answer) return answer;
+    if (!json)
+      answer->text +=
+          "\nThe sentinels run Holdfast 0.5.0 or earlier, which does not report whether a group is healthy.\n";
+    answer->status = answer->status == 0 ? kUnknownHealth : kDown;
+    return answer;
+  }
+  Json status = *view.status;
+  const std::string health = status.at("health");
+  const int exit_status = health == "healthy" ? kHealthy : health == "degraded" ? kDegraded : kDown;
+  if (json) return StatusAnswer{plain_json(status), exit_status};
+  if (!view.source.member.empty()) unmark_sentinel(status);
+  const std::string text = view_text(status, terminal_view(status.at("now_unix_ms")));
+  return StatusAnswer{view.note.empty() ? text : text + "\n" + view.note + "\n", exit_status};
+}
+
+Result<StatusAnswer> current_answer(const GroupClient& client, bool json) {
+  const auto view = client.view();
+  if (!view) return std::unexpected(view.error());
+  return answer_from(client, *view, json);
+}
+
+// Returns why no host may be stopped, or nothing if one may.
+std::optional<std::string> stop_obstacle_in(const Result<GroupView>& view) {
+  if (!view) return view.error().text;
+  if (!view->status)
+    return "The sentinels run Holdfast 0.5.0 or earlier, which cannot tell when a host may be stopped.";
+  // The other sentinels may not have noticed yet that this host's has stopped.
+  if (!view->note.empty()) return view->note;
+  const Json& groups = view->status->at("groups");
+  if (groups.empty()) return "The sentinel monitors no group.";
+  for (const Json& group : groups) {
+    if (!group.value("may_stop_host", false)) return printable(group.value("may_stop_reason", ""));
+  }
+  return std::nullopt;
+}
+
+Result<int> wait_for_spare_host(const GroupClient& client, const Request& request) {
+  Result<GroupView> view;
+  std::string reported;
+  const bool may_stop = wait_until(Seconds(request.timeout_seconds), [&] {
+    view = client.view();
+    const auto obstacle = stop_obstacle_in(view);
+    if (obstacle && *obstacle != reported) complain("Waiting. " + *obstacle);
+    reported = obstacle.value_or("");
+    return !obstacle;
+  });
+  if (!view) return std::unexpected(view.error());
+  const auto answer = answer_from(client, *view, request.json);
+  if (!answer) return std::unexpected(answer.error());
+  write_output(answer->text);
+  return may_stop ? 0 : std::max<int>(answer->status, kDegraded);
+}
+
+}  // namespace
+
+Result<int> status_command(const Request& request) {
+  const auto client = GroupClient::open(request);
+  if (!client) return std::unexpected(client.error());
+  if (request.wait) return wait_for_spare_host(*client, request);
+  if (request.watch) {
+    return watch_status(
+        event_loop(), [&] { return current_answer(*client, request.json); }, request.json, kUnknownHealth);
+  }
+  const auto answer = current_answer(*client, request.json);
+  if (!answer) return std::unexpected(answer.error());
+  write_output(answer->text);
+  return answer->status;
+}
+
+}  // namespace holdfast::sentinel::cli

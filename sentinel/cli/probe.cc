@@ -1,0 +1,140 @@
+#include "sentinel/cli/probe.h"
+
+#include <algorithm>
+#include <cerrno>
+
+#include "common/page/words.h"
+#include "sentinel/cli/recommended.h"
+#include "sentinel/status/terminal_text.h"
+
+namespace holdfast::sentinel::cli {
+
+namespace {
+
+constexpr std::string_view kUnknownPath = "ERR no such path";
+
+Explanation explain_rejection(const Probe& probe, const std::string& who) {
+  const std::string& error = probe.detail;
+  if (error.contains("No such master")) {
+    return {who + " monitors no group of this name.", "Use the same group name on all hosts."};
+  }
+  if (predates_view(probe)) return {who + " runs Holdfast 0.5.0 or earlier.", "Upgrade it."};
+  if (probe.server.role == Role::sentinel && error.starts_with("ERR unknown")) {
+    return {who + " is not a Holdfast sentinel.", "Check the port, and which program listens there."};
+  }
+  return {fmt::format("{} replies: {}", who, printable(resp::without_arguments(error))),
+          error.starts_with("NOPERM") ? "Give the user that permission." : "Run 'holdfast doctor' on that host."};
+}
+
+}  // namespace
+
+Probe failed_probe(const Server& server, const Error& error, bool in_dns) {
+  const bool silent = error.code == ETIMEDOUT || error.code == EHOSTUNREACH || error.code == ENETUNREACH;
+  const Fault fault = in_dns                       ? Fault::unresolved
+                      : error.code == ECONNREFUSED ? Fault::refused
+                      : silent                     ? Fault::silent
+                                                   : Fault::closed;
+  return {server, fault, error.text, {}};
+}
+
+Probe answered_probe(const Server& server, access::Login login, std::span<const resp::Reply> replies) {
+  const size_t logins = login.commands().size();
+  const resp::Reply& first = replies[logins];
+  if (!first.is_error()) {
+    const auto answers = replies.subspan(logins);
+    return {server, Fault::none, "", {answers.begin(), answers.end()}};
+  }
+  if (!first.text.starts_with("NOAUTH")) return {server, Fault::rejected, first.text, {}};
+  if (logins == 0) return {server, Fault::needs_password, "", {}};
+  const std::string& refusal = replies.front().text;
+  return {server, refusal.starts_with("WRONGPASS") ? Fault::wrong_password : Fault::rejected, refusal, {}};
+}
+
+Explanation explain(const Probe& probe, std::string_view password_file, const Probe* alike) {
+  const Server& server = probe.server;
+  const std::string host = printable(server.address.host);
+  const std::string member = server.member.empty() ? "this host" : printable(server.member);
+  const std::string who = alike != nullptr ? member : fmt::format("The {} of {}", name_of(server.role), member);
+  const std::string port = alike != nullptr
+                               ? fmt::format("ports {} and {}", alike->server.address.port, server.address.port)
+                               : fmt::format("port {}", server.address.port);
+  switch (probe.fault) {
+    case Fault::none:
+      break;
+    case Fault::unresolved:
+      return {fmt::format("The name {} does not resolve.", host),
+              "If it is mistyped, run 'holdfast init' with the right names. Otherwise add it to DNS or /etc/hosts."};
+    case Fault::refused:
+      return {fmt::format("{} refuses connections on {}.", who, port),
+              server.member.empty()
+                  ? "Run 'holdfast doctor' to see why it is not running."
+                  : fmt::format("Run 'holdfast doctor' on {}. If Holdfast runs there, allow {} in its firewall.", host,
+                                port)};
+    case Fault::silent:
+      return {fmt::format("{} does not reply on {}.", who, port),
+              fmt::format("Check that {} is up, and that no firewall blocks {}.", member, port)};
+    case Fault::closed:
+      return {fmt::format("{} has ended the connection on {} ({}).", who, port, printable(probe.detail)),
+              "Check that both hosts use TLS with the same authority, or that neither does."};
+    case Fault::wrong_password:
+      return {fmt::format("{} rejects {}.", who,
+                          password_file.empty() ? "the password" : "the password in " + printable(password_file)),
+              "All hosts need the same password. To correct one, run its 'holdfast init' again with --ask-password."};
+    case Fault::needs_password:
+      return {who + " requires a password.", "Use --password-file, or set REDISCLI_AUTH."};
+    case Fault::rejected:
+      return explain_rejection(probe, who);
+  }
+  return {who + " has sent a reply that this version cannot read.", "Upgrade this host."};
+}
+
+std::vector<std::vector<std::string>> sentinel_questions(const std::string& group) {
+  return {{"SENTINEL", "API", group.empty() ? "status" : "status/" + page::url_text(group)}};
+}
+
+std::vector<std::vector<std::string>> node_questions() {
+  return {{"INFO", "replication"}, {"ACL", "GETUSER", kAppUser}};
+}
+
+std::optional<Json> view_of(const Probe& sentinel) {
+  if (sentinel.fault != Fault::none) return std::nullopt;
+  Json view = Json::parse(sentinel.replies.front().text, nullptr, false);
+  if (!view.is_object() || !view.contains("groups") || !view["groups"].is_array()) return std::nullopt;
+  return std::make_optional<Json>(std::move(view));
+}
+
+bool predates_view(const Probe& sentinel) {
+  return sentinel.fault == Fault::rejected && sentinel.detail.starts_with(kUnknownPath);
+}
+
+bool is_strict(const Probe& node) {
+  return node.fault == Fault::none && node.replies[0].text.contains("strict_state:");
+}
+
+std::optional<std::vector<std::string>> app_hashes(const Probe& node) {
+  if (node.fault != Fault::none || node.replies.size() < 2) return std::nullopt;
+  const std::vector<resp::Reply>& fields = node.replies[1].items;
+  for (size_t i = 0; i + 1 < fields.size(); i += 2) {
+    if (fields[i].text != "passwords") continue;
+    std::vector<std::string> hashes;
+    for (const resp::Reply& hash : fields[i + 1].items) hashes.push_back(hash.text);
+    return hashes;
+  }
+  return std::nullopt;
+}
+
+bool is_informed(const Json& view) {
+  return std::ranges::none_of(view.at("groups"), [](const Json& group) { return group.value("isolated", false); });
+}
+
+const Probe* best_view(std::span<const Probe> sentinels) {
+  const Probe* best = nullptr;
+  for (const Probe& sentinel : sentinels) {
+    const auto view = view_of(sentinel);
+    if (view && is_informed(*view)) return &sentinel;
+    if (view && best == nullptr) best = &sentinel;
+  }
+  return best;
+}
+
+}  // namespace holdfast::sentinel::cli

@@ -1,0 +1,62 @@
+// One attempt to ask a server, and what its outcome means for an operator. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/access/login.h"
+#include "common/resp/reply.h"
+#include "sentinel/cli/target.h"
+#include "sentinel/metrics/failover_json.h"
+
+namespace holdfast::sentinel::cli {
+
+enum class Fault : uint8_t {
+  none,
+  unresolved,  // The name has no address.
+  refused,     // The host is up, but nothing listens on the port.
+  silent,      // The host is down, or a firewall drops the packets.
+  closed,      // The server has closed the connection, or does not speak the protocol.
+  wrong_password,
+  needs_password,  // This host has none to send.
+  rejected,        // The server has replied with another error.
+};
+
+struct Probe {
+  Server server;
+  Fault fault = Fault::silent;
+  std::string detail;
+  std::vector<resp::Reply> replies;  // without those to the login
+};
+
+Probe failed_probe(const Server& server, const Error& error, bool in_dns);
+// `replies` begins with those to the login's commands. Only the first of the others must be a success.
+Probe answered_probe(const Server& server, access::Login login, std::span<const resp::Reply> replies);
+
+struct Explanation {
+  std::string cause, next_step;
+};
+
+// `password_file` is where this host has its password, if it is in a file. The explanation also covers `alike`, which is the
+// member's other server if that has failed in the same way.
+Explanation explain(const Probe& probe, std::string_view password_file, const Probe* alike = nullptr);
+
+// These read the replies to the commands that the first two functions return.
+std::vector<std::vector<std::string>> sentinel_questions(const std::string& group);
+std::vector<std::vector<std::string>> node_questions();
+std::optional<Json> view_of(const Probe& sentinel);
+bool predates_view(const Probe& sentinel);  // It runs Holdfast 0.5.0 or earlier.
+bool is_strict(const Probe& node);
+// Returns the password hashes of the applications' user, or nothing if the node has not shown such a user.
+std::optional<std::vector<std::string>> app_hashes(const Probe& node);
+
+// Returns whether the view comes from a sentinel that reaches a majority.
+bool is_informed(const Json& view);
+// Returns the first sentinel with an informed view, or else the first with any view, or else null.
+const Probe* best_view(std::span<const Probe> sentinels);
+
+}  // namespace holdfast::sentinel::cli

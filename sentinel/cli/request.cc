@@ -1,0 +1,270 @@
+#include "sentinel/cli/request.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <optional>
+#include <set>
+#include <variant>
+
+#include "common/base/member_address.h"
+#include "common/base/text.h"
+#include "common/config/registry.h"
+#include "sentinel/status/terminal_text.h"
+
+namespace holdfast::sentinel::cli {
+
+namespace {
+
+struct CommandRow {
+  Command command;
+  std::string_view name, operands, summary, description;
+};
+
+// deploy/package/manuals and deploy/package/completion read the help, so keep its layout.
+constexpr CommandRow kCommandRows[] = {
+    {Command::dev, "dev", "", "run three members and a proxy on this machine",
+     "Runs three members and a proxy on loopback until you press Ctrl-C. It needs\n"
+     "neither root nor a password, and restarts the processes that you kill."},
+    {Command::init_member, "init member", "HOST...", "set up this host as one of these members",
+     "Writes the recommended files to /etc/holdfast, checks them, and starts a node\n"
+     "and a sentinel. Run it as root on every member, with the same hosts and password.\n"
+     "To add, remove or replace a member, run it with the new list on the host that\n"
+     "leaves, on the new host, and then on the other members, one at a time."},
+    {Command::init_proxy, "init proxy", "HOST...", "set up a proxy for the group with these members",
+     "Writes the recommended files to /etc/holdfast, checks them, and starts a proxy\n"
+     "for the applications on this host. Run it as root, and again when the members\n"
+     "have changed. The proxy has port 6379, or 7379 on a member's host."},
+    {Command::status, "status", "", "show whether the group is healthy, degraded or down",
+     "Shows the group's health, its members and its last changes of primary.\n"
+     "The exit status is 0 if the group is healthy, 1 if it is degraded, 2 if it is\n"
+     "down, and 3 if its health is unknown."},
+    {Command::switchover, "switchover", "[MEMBER]", "make another member the primary",
+     "Hands the primary's role to this member, or to the best replica, without losing\n"
+     "a write. Returns once the new primary accepts writes."},
+    {Command::recover, "recover", "", "restart a group that waits for lost members",
+     "Continues with the members that remain when the group cannot recover by itself.\n"
+     "It explains which writes would be lost, and asks first."},
+    {Command::doctor, "doctor", "", "check this host and its connections to the members",
+     "Checks this host's services, config files and disks, and its connection to every\n"
+     "member. The exit status is 1 if it finds a problem."},
+};
+
+using CommandSet = uint32_t;
+
+constexpr CommandSet set_of(std::initializer_list<Command> commands) {
+  CommandSet set = 0;
+  for (const Command command : commands) set |= CommandSet{1} << static_cast<unsigned>(command);
+  return set;
+}
+
+constexpr CommandSet kInit = set_of({Command::init_member, Command::init_proxy});
+constexpr CommandSet kQueries = set_of({Command::status, Command::switchover, Command::recover, Command::doctor});
+
+struct OptionRow {
+  std::string_view name, value;
+  CommandSet commands;
+  std::variant<bool Request::*, std::string Request::*, uint16_t Request::*, int64_t Request::*> field;
+  std::string_view help;
+
+  bool applies_to(Command command) const { return (commands & set_of({command})) != 0; }
+};
+
+constexpr OptionRow kOptionRows[] = {
+    {"--cache", "", set_of({Command::dev, Command::init_member}), &Request::cache,
+     "evict keys when memory is full, and save nothing"},
+    {"--port", "PORT", set_of({Command::dev}), &Request::port, "the proxy's port (7379); the next 13 are used too"},
+    {"--port", "PORT", set_of({Command::init_proxy}), &Request::port, "the proxy's port"},
+    {"--dir", "DIR", set_of({Command::dev}), &Request::directory, "keep the data and server logs in this directory"},
+    {"--watch", "", set_of({Command::status}), &Request::watch, "refresh until you press Ctrl-C"},
+    {"--json", "", set_of({Command::status}), &Request::json, "print JSON, the same as /api/v1/status"},
+    {"--wait", "", set_of({Command::status}), &Request::wait, "exit with 0 once any one host may be stopped"},
+    {"--timeout", "SECONDS", set_of({Command::status}), &Request::timeout_seconds, "limit --wait to this time"},
+    {"--yes", "", kInit | set_of({Command::recover}), &Request::yes, "continue without asking"},
+    {"--group", "NAME", kInit, &Request::group, "the group's name (mymaster)"},
+    {"--group", "NAME", kQueries, &Request::group, "the group, if there are several"},
+    {"--config", "FILE", kQueries, &Request::config, "use this config file instead of the installed ones"},
+    {"--host", "HOST[:PORT]", kQueries, &Request::host, "ask this sentinel"},
+    {"--password-file", "FILE", kInit | kQueries, &Request::password_file, "read the password from this file"},
+    {"--generate-password", "", set_of({Command::init_member}), &Request::generate_password,
+     "generate the password if this host has none"},
+    {"--ask-password", "", kInit, &Request::ask_password, "ask for the password although this host has one"},
+    {"--tls-cert", "FILE", kInit | kQueries, &Request::tls_cert, "use TLS, with this certificate"},
+    {"--tls-key", "FILE", kInit | kQueries, &Request::tls_key, "its private key"},
+    {"--tls-ca", "FILE", kInit | kQueries, &Request::tls_ca, "the authority that has signed all certificates"},
+};
+
+std::string with_suffix(std::string_view name, std::string_view suffix) {
+  return suffix.empty() ? std::string(name) : fmt::format("{} {}", name, suffix);
+}
+
+std::string general_help() {
+  std::string text =
+      "Usage: holdfast COMMAND [OPTION]...\n\n"
+      "Sets up and operates a Holdfast group. It finds this host's config files, and\n"
+      "reads the password file itself.\n\n";
+  for (const CommandRow& row : kCommandRows) {
+    text += fmt::format("  {:<21}{}\n", with_suffix(row.name, row.operands), row.summary);
+  }
+  return text + "\n'holdfast COMMAND --help' explains a command, and 'holdfast --version' shows the\nversion.\n";
+}
+
+std::string help_of(const CommandRow& command) {
+  std::string text = fmt::format("Usage: holdfast {} [OPTION]...\n\n{}\n\n",
+                                 with_suffix(command.name, command.operands), command.description);
+  for (const OptionRow& row : kOptionRows) {
+    if (row.applies_to(command.command))
+      text += fmt::format("  {:<23}{}\n", with_suffix(row.name, row.value), row.help);
+  }
+  return text;
+}
+
+std::string_view first_word(std::string_view name) { return name.substr(0, name.find(' ')); }
+
+// Returns " Did you mean '<prefix><name>'?" for a name that resembles `word`, or "".
+std::string suggestion(std::string_view word, const std::set<std::string_view>& names, std::string_view prefix = "") {
+  bool unused = false;
+  config::Registry registry;  // It knows how near a mistyped name must be.
+  std::optional<std::string> meant;
+  for (const std::string_view name : names) {
+    registry.boolean(std::string(name), unused, {}, "");
+    if (word.size() > 2 && name.starts_with(word)) meant = name;
+  }
+  if (!meant) meant = registry.did_you_mean(word);
+  return meant ? fmt::format(" Did you mean '{}{}'?", prefix, *meant) : "";
+}
+
+std::unexpected<Error> unknown_command(std::span<const std::string> words) {
+  if (words[0] == "init") {
+    return fail("init needs 'member' or 'proxy', as in: holdfast init member db1 db2 db3.{}",
+                words.size() > 1 ? suggestion(words[1], {"member", "proxy"}, "holdfast init ") : "");
+  }
+  std::set<std::string_view> names;
+  for (const CommandRow& row : kCommandRows) names.insert(first_word(row.name));
+  return fail("'{}' is not a command.{} See 'holdfast --help'.", printable(words[0]),
+              suggestion(words[0] == "failover" ? "switchover" : words[0], names, "holdfast "));
+}
+
+std::unexpected<Error> unknown_option(std::string_view name, const CommandRow& command) {
+  std::set<std::string_view> names;
+  for (const OptionRow& row : kOptionRows) {
+    if (row.applies_to(command.command)) names.insert(row.name);
+  }
+  if (names.contains("--password-file") && (name == "-a" || name == "--pass" || name == "--password")) {
+    return fail("A password cannot be an argument, because other users could see it. Use --password-file.");
+  }
+  return fail("{0} has no option '{1}'.{2} See 'holdfast {0} --help'.", command.name, printable(name),
+              suggestion(name, names));
+}
+
+Result<> set_value(Request& request, const OptionRow& option, std::string_view value) {
+  if (value.empty()) return fail("{} needs a value: {} {}", option.name, option.name, option.value);
+  if (const auto* text = std::get_if<std::string Request::*>(&option.field)) {
+    request.*(*text) = value;
+    return {};
+  }
+  const auto* port = std::get_if<uint16_t Request::*>(&option.field);
+  const int64_t limit = port != nullptr ? UINT16_MAX : 1'000'000;
+  const int64_t number = parse_int64(value).value_or(0);
+  if (number < 1 || number > limit) {
+    return fail("{} needs a number from 1 to {}, not '{}'.", option.name, limit, printable(value));
+  }
+  if (port != nullptr) {
+    request.*(*port) = static_cast<uint16_t>(number);
+  } else {
+    request.*std::get<int64_t Request::*>(option.field) = number;
+  }
+  return {};
+}
+
+Result<> read_arguments(Request& request, const CommandRow& command, std::span<const std::string> words) {
+  for (size_t i = 0; i < words.size(); ++i) {
+    const std::string_view word = words[i];
+    if (!word.starts_with('-')) {
+      request.operands.emplace_back(word);
+      continue;
+    }
+    const std::string_view name = word.substr(0, word.find('='));
+    const auto* option = std::ranges::find_if(
+        kOptionRows, [&](const OptionRow& row) { return row.name == name && row.applies_to(command.command); });
+    if (option == std::end(kOptionRows)) return unknown_option(name, command);
+    if (const auto* flag = std::get_if<bool Request::*>(&option->field)) {
+      if (name != word) return fail("{} takes no value.", name);
+      request.*(*flag) = true;
+      continue;
+    }
+    std::string_view value = word.substr(std::min(name.size() + 1, word.size()));
+    if (name == word && i + 1 < words.size() && !words[i + 1].starts_with("--")) value = words[++i];
+    if (auto set = set_value(request, *option, value); !set) return set;
+  }
+  return {};
+}
+
+Result<> check_hosts(const Request& request, const CommandRow& command) {
+  std::set<std::string> seen;
+  for (const std::string& host : request.operands) {
+    if (!looks_like_host(host)) {
+      return fail("'{}' is not a host name or an address. Separate the members by spaces, and leave out ports.",
+                  printable(host));
+    }
+    if (!seen.insert(to_lower(host)).second) return fail("{} is listed twice.", host);
+  }
+  if (seen.size() >= (request.command == Command::init_member ? 3 : 1)) return {};
+  return fail("A group needs at least three members. List them all, as in: holdfast {} db1 db2 db3", command.name);
+}
+
+Result<> check_request(const Request& request, const CommandRow& command) {
+  if ((kInit & set_of({request.command})) != 0) {
+    if (auto checked = check_hosts(request, command); !checked) return checked;
+  } else if (const size_t most = command.operands.empty() ? 0 : 1; request.operands.size() > most) {
+    return fail("{0} does not take the argument '{1}'. See 'holdfast {0} --help'.", command.name,
+                printable(request.operands[most]));
+  }
+  if (request.tls_cert.empty() != request.tls_key.empty() || request.tls_cert.empty() != request.tls_ca.empty()) {
+    return fail("TLS needs all of --tls-cert, --tls-key and --tls-ca.");
+  }
+  if (int{request.ask_password} + int{request.generate_password} + int{!request.password_file.empty()} > 1) {
+    return fail("Use only one of --password-file, --generate-password and --ask-password.");
+  }
+  if (request.watch && request.wait) return fail("Use either --watch or --wait.");
+  if (request.timeout_seconds != 0 && !request.wait) return fail("--timeout applies only to --wait.");
+  return {};
+}
+
+bool asks_for_help(std::string_view word) { return word == "--help" || word == "-h"; }
+
+}  // namespace
+
+bool is_command_word(std::string_view word) {
+  return std::ranges::any_of(kCommandRows, [&](const CommandRow& row) { return first_word(row.name) == word; });
+}
+
+Result<Request> parse_request(std::span<const std::string> words) {
+  bool help = std::ranges::any_of(words, asks_for_help);
+  if (!words.empty() && (words[0] == "help" || asks_for_help(words[0]))) {
+    help = true;
+    words = words.subspan(1);
+  }
+  if (words.empty()) return Request{.help = general_help()};
+  if (words[0] == "--version" || words[0] == "-v" || words[0] == "version") return Request{.command = Command::version};
+
+  const size_t length = words[0] == "init" && words.size() > 1 ? 2 : 1;
+  const std::string name = length == 2 ? words[0] + " " + words[1] : words[0];
+  const auto* command = std::ranges::find(kCommandRows, name, &CommandRow::name);
+  if (command == std::end(kCommandRows) && help && words[0] == "init") {
+    std::string text;
+    for (const CommandRow& row : kCommandRows) {
+      if (first_word(row.name) == "init") text += (text.empty() ? "" : "\n") + help_of(row);
+    }
+    return Request{.help = text};
+  }
+  if (command == std::end(kCommandRows)) return unknown_command(words);
+  if (help) return Request{.help = help_of(*command)};
+
+  Request request{.command = command->command};
+  Result<> valid = read_arguments(request, *command, words.subspan(length));
+  if (valid) valid = check_request(request, *command);
+  if (!valid) return std::unexpected(valid.error());
+  return request;
+}
+
+}  // namespace holdfast::sentinel::cli

@@ -1,0 +1,38 @@
+// The arguments of the `holdfast` command, and its help. Pure.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/result.h"
+
+namespace holdfast::sentinel::cli {
+
+enum class Command : uint8_t { help, version, dev, init_member, init_proxy, status, switchover, recover, doctor };
+
+inline constexpr int kUsageError = 64;  // An exit status that `holdfast status` does not use for a group's health.
+
+struct Request {
+  Command command = Command::help;
+  std::string help;                   // the text that Command::help prints
+  std::vector<std::string> operands;  // the members of init, or the one of switchover
+  std::string config, host, group, password_file, directory;
+  std::string tls_cert, tls_key, tls_ca;
+  uint16_t port = 0;            // 0: not given
+  int64_t timeout_seconds = 0;  // 0: no limit
+  bool cache = false, generate_password = false, ask_password = false, yes = false;
+  bool json = false, watch = false, wait = false;
+
+  bool has_tls() const { return !tls_cert.empty(); }
+};
+
+// `words` are the arguments after the program's name. An error is a complete message.
+Result<Request> parse_request(std::span<const std::string> words);
+
+// Returns whether a command begins with this word, as with "status" or "init".
+bool is_command_word(std::string_view word);
+
+}  // namespace holdfast::sentinel::cli

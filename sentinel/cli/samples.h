@@ -1,0 +1,10 @@
+// The files of configs/recommended, which the build embeds.
+#pragma once
+
+#include <string_view>
+
+namespace holdfast::sentinel::cli {
+
+extern const std::string_view kNodeSample, kSentinelSample, kProxySample;
+
+}  // namespace holdfast::sentinel::cli

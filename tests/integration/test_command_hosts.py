@@ -1,0 +1,217 @@
+"""The holdfast command on hosts with systemd: init, and the troubles that status and doctor must explain.
+
+test_package_smoke.py follows the installation guide, and test_maintenance.py replaces a member.
+"""
+
+import contextlib
+import re
+import time
+from collections.abc import Iterator
+
+import pytest
+import redis
+
+import recommended
+from certificates import Certificates
+from client_load import PASSWORD
+from harness import poll, time_limit
+from machine_network import Machines
+from machines import Machine, available
+from recommended import on_terminal
+
+pytestmark = [pytest.mark.ours, pytest.mark.ci, pytest.mark.skipif(available() is not None, reason=str(available()))]
+INIT = "holdfast init member db1 db2 db3"
+STATE = "systemctl show -p MainPID -p NRestarts 'holdfast-*@*'; stat -c '%n %i %y' /etc/holdfast/*"
+
+
+def explained(machine: Machine, command: str, pattern: str) -> str:
+    """Waits until the command fails with this explanation, which may take a new user at most ten seconds."""
+    start, last = time.monotonic(), []
+
+    def explains() -> bool:
+        last[:] = on_terminal(machine, f"holdfast {command}")
+        return last[0] != 0 and re.search(pattern, " ".join(last[1].split())) is not None
+
+    try:
+        poll(explains, 30, f"holdfast {command} on {machine.name} says {pattern!r}", 0.2)
+    finally:
+        print(f"{machine.name}: holdfast {command}, after {time.monotonic() - start:.1f} s:\n{last[1]}")
+    time_limit(time.monotonic() - start < 10)
+    return last[1]
+
+
+def wait_sound(*machines: Machine) -> None:
+    for machine in machines:
+        machine.run("holdfast status --wait --timeout 120")
+        poll(lambda: machine.run("holdfast doctor", check=False).endswith("No problems found.\n"), 60, f"doctor finds nothing on {machine.name}", 0.2)
+
+
+@contextlib.contextmanager
+def running_group() -> Iterator[list[Machine]]:
+    with Machines("db1", "db2", "db3", "app") as machines:
+        machines[2].run("mount -t tmpfs -o size=64m,uid=holdfast,gid=holdfast tmpfs /var/lib/holdfast")
+        for machine in machines:  # Debian's installer gives a host's own name this address.
+            machine.run(f"sed 's/^{machine.address} /127.0.1.1 /' /etc/hosts >/tmp/hosts; cat /tmp/hosts >/etc/hosts")
+        recommended.start(machines[:3], machines[3])
+        wait_sound(*machines)
+        yield machines
+
+
+def test_the_mistakes_of_a_first_installation_are_explained_and_corrected() -> None:
+    with Machines("db1", "db2", "db3") as (db1, db2, db3):
+        # A mistyped name
+        status, text = on_terminal(db1, "holdfast init member db1 db2 bd3")
+        assert status == 1 and "bd3 does not resolve" in text and not (db1.root / "etc/holdfast/password").exists(), text
+        status, text = on_terminal(db1, "holdfast init member db1 db2 bd3", password="", answer="y")
+        password = (db1.root / "etc/holdfast/password").read_text().strip()
+        assert status == 0 and len(password) == 32 and password in text, text
+        explained(db1, "doctor", "bd3 does not resolve. If it is mistyped")
+        explained(db1, "status", "bd3.*resolve")
+        db1.run(INIT)
+
+        # A host on which nothing runs yet
+        explained(db1, "doctor", "db2 refuses connections on ports 6379 and 26379")
+        assert on_terminal(db2, INIT, password)[0] == 0
+
+        # A wrong password
+        status, text = on_terminal(db3, INIT, "wrong")
+        assert status == 1 and "db1 rejects the password" in text, text
+        assert on_terminal(db3, INIT, "wrong", "y")[0] == 0
+        explained(db3, "doctor", "db1 rejects the password in /etc/holdfast/password")
+        explained(db1, "status", "db3.*password")
+        status, text = on_terminal(db3, f"{INIT} --ask-password", password, "y")
+        assert status == 0, text
+        wait_sound(db1, db2, db3)
+        assert len({member.run("cat /etc/holdfast/*password; grep -v '^#' /etc/holdfast/*6379.conf") for member in (db1, db2, db3)}) == 1
+
+        # A proxy on the node's port
+        assert "its node needs port 6379" in db1.run("holdfast init proxy db1 db2 db3 --port 6379", check=False)
+        db1.run("""
+            sed '/^proxy-sentinel/d' /usr/share/holdfast/recommended/proxy.conf >/etc/holdfast/proxy-6379.conf
+            echo proxy-sentinel db1 26379 >>/etc/holdfast/proxy-6379.conf
+            systemctl enable --now holdfast-proxy@6379 || true""")
+        explained(db1, "doctor", "holdfast-proxy@6379 both use port 6379. Change the port in /etc/holdfast/proxy-6379.conf")
+
+
+def test_the_troubles_of_a_running_group_are_explained() -> None:
+    with running_group() as (db1, db2, db3, application):
+        # An unreadable password file
+        db2.run("chown root: /etc/holdfast/password; chmod 600 /etc/holdfast/password")
+        explained(db2, "doctor", "no access to /etc/holdfast/password.*chown holdfast: /etc/holdfast/password")
+        for program, config in (("node", 6379), ("sentinel", 26379)):
+            text = db2.run(f"cd /var/lib/holdfast/{config}; ! holdfast-{program} /etc/holdfast/{config}.conf --check-config")
+            assert "the user holdfast, which cannot read /etc/holdfast/password" in text
+        db2.run("chown holdfast: /etc/holdfast/password")
+        assert "with sudo" in db2.run("! setpriv --reuid nobody --regid nogroup --clear-groups holdfast status")
+
+        # The files of a pod of the chart
+        application.run("""
+            systemctl disable --now holdfast-proxy@6379
+            mkdir /etc/holdfast/config
+            printf '%s\\n' 'group-name mymaster' 'group-members db1 discovery:0' 'requirepass-file /etc/holdfast/password' \\
+              >/etc/holdfast/config/sentinel.conf""")
+        assert "db3" in application.run("holdfast status", check=False)
+        application.run("systemctl enable --now holdfast-proxy@6379")
+
+        # A port that a firewall closes
+        db2.run("ip rule add to 10.78.0.0/24 sport 26379 blackhole")
+        explained(application, "doctor", "sentinel of db2 does not reply on port 26379. Check that db2 is up, and that no firewall")
+        explained(db1, "status", "degraded.*db2")
+        db2.run("ip rule del to 10.78.0.0/24 sport 26379 blackhole")
+        wait_sound(db1)
+
+        # A stopped host, which is the first one that the proxy lists
+        db1.run("ip link set eth0 down; systemctl stop holdfast-node@6379 holdfast-sentinel@26379")
+        explained(application, "status", "degraded.*db1")
+        explained(application, "doctor", "db1 does not reply")
+        db1.run("ip link set eth0 up")
+        explained(db1, "doctor", "holdfast-node@6379 is not running")
+        explained(db1, "status", "degraded.*This is the view of db[23]")
+        db1.run(INIT)
+        wait_sound(db1)
+
+        # A full disk
+        db3.run("cat /dev/zero >/var/lib/holdfast/filler || true")
+        explained(db3, "doctor", "The disk of /var/lib/holdfast/6379 is full")
+
+
+def test_the_user_for_applications_works_but_cannot_administer() -> None:
+    with running_group() as (*members, application):
+        for machine in (members[0], application):
+            before = machine.run(STATE)
+            assert machine.run("holdfast init proxy db1 db2 db3" if machine is application else INIT) == "Nothing needs to change.\n"
+            assert machine.run(STATE) == before
+            assert set(machine.run("stat -c '%U %a' /etc/holdfast/*").splitlines()) == {"holdfast 640"}
+
+        app = recommended.app_client(application)
+        with application:
+            assert app.client_setname("worker") and app.info("server") and app.client_list() and app.role()
+            assert app.eval("redis.call('lpush', KEYS[1], 1) return redis.call('publish', 'news', 1)", 1, "jobs") == 0
+            assert app.blpop("jobs", 1) and app.keys() == []
+            listener = app.pubsub()
+            listener.subscribe("_private", "__keyevent@0__:expired")
+            listener.psubscribe("/0.celeryev/*")
+            assert [listener.get_message(timeout=30)["data"] for _ in range(3)] == [1, 2, 3]
+            assert app.publish("/0.celeryev/worker", "up") == 1
+            for command in ("PUBLISH __sentinel__:hello x", "SUBSCRIBE __sentinel__:hello", "CONFIG SET maxmemory 1", "ACL SETUSER x",
+                            "REPLICAOF NO ONE", "FAILOVER", "SHUTDOWN", "CLIENT PAUSE 1", "DATASET RESTORE x", "SETTINGS RESET ALL"):
+                with pytest.raises(redis.exceptions.NoPermissionError):
+                    app.execute_command(*command.split())
+            with pytest.raises(redis.ResponseError, match="channel"):
+                app.eval("return redis.call('publish', '__sentinel__:hello', 'x')", 0)
+        assert "WRONGPASS" in application.run("redis-cli -h db1 -p 26379 --user app --pass $(cat /etc/holdfast/app-password) ping")
+
+        # A second password restarts each node, and new names reload the proxy.
+        with recommended.undisturbed_client(application):
+            for member in members:
+                assert "Restarted holdfast-node@6379" in member.run(f"echo next >>/etc/holdfast/app-password; {INIT}")
+            assert "Reloaded holdfast-proxy@6379" in application.run("holdfast init proxy db1 db2")
+        assert "PONG" in application.run("redis-cli --user app --pass next ping")
+
+
+def test_new_names_add_and_remove_a_member() -> None:
+    with Machines("db1", "db2", "db3", "db4", "app") as (*members, new, application):
+        recommended.start(members, application)
+        wait_sound(application)
+        with recommended.undisturbed_client(application):
+            for member in (new, *members):
+                recommended.start_member(member, [*members, new])
+            wait_sound(new, *members)
+            old = members.pop()
+            old.run(f"holdfast switchover {old.name}; holdfast status --wait")
+            members.append(new)
+            assert "leaves the group" in recommended.run_step(old, INIT, members, check=False)
+            assert "has left the group" in recommended.start_member(old, members, "--yes")
+            for member in members:
+                recommended.start_member(member, members)
+            recommended.run_step(application, recommended.START_PROXY, members)
+            wait_sound(*members, application)
+            recommended.wait_complete(members).run(recommended.KILL_NODE)
+        assert old.run("systemctl is-enabled holdfast-node@6379", check=False) == "disabled\n"
+        assert (old.root / "var/lib/holdfast/6379/appendonlydir").exists()
+
+
+def test_init_sets_up_tls_and_asks_before_it_takes_over_a_node() -> None:
+    with Machines("db1", "db2", "db3") as members:
+        first = members[0]
+        files = Certificates(first.root / "root")
+        for member in members:
+            (member.root / "root/pw").write_text(f"\ufeff{PASSWORD} \r\n")
+            for name in ("ca.crt", "server.crt", "server.key"):
+                (member.root / "root" / name).write_bytes((files.folder / name).read_bytes())
+        first.run("echo maxclients 500 >>/etc/holdfast/6379.conf; systemctl enable --now holdfast-node@6379; redis-cli set tea green")
+        init = f"{INIT} --password-file pw --tls-ca ca.crt --tls-cert server.crt --tls-key server.key"
+        before = first.run(STATE)
+        text = first.run(f"! {init}")
+        assert "has been edited" in text and "already has a node with data" in text and first.run(STATE) == before, text
+        first.run(f"! {init} --tls-key client.key --yes")
+        assert first.run(STATE) == before
+
+        first.run(f"{init} --yes; grep 'maxclients 500' /etc/holdfast/6379.conf.before-init")
+        for member in members[1:]:
+            member.run(init)
+        first.run("holdfast init proxy db1 db2 db3")
+        wait_sound(*members)
+        assert recommended.app_client(first, 7379).get("tea") == b"green"
+        assert "PONG" not in first.run(f"redis-cli -a '{PASSWORD}' ping", check=False)
+        assert "db2 is" in first.run("holdfast switchover db2")

@@ -1,0 +1,162 @@
+#include "sentinel/cli/diagnosis.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cerrno>
+
+namespace holdfast::sentinel::cli {
+namespace {
+
+using testing::ElementsAre;
+using testing::Field;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+Service configured(Role role, std::string_view instance, std::string_view text) {
+  Service service = installed_service(role, instance);
+  service.config = ConfigText(text);
+  return service;
+}
+
+std::vector<std::string> problems(const std::vector<Finding>& findings) {
+  std::vector<std::string> texts;
+  for (const Finding& finding : findings) {
+    if (finding.level == Finding::Level::problem) texts.push_back(finding.text + " " + finding.next_step);
+  }
+  return texts;
+}
+
+Server server_of(const std::string& member, Role role) {
+  return {member, role, {member, role == Role::node ? kNodePort : kSentinelPort}};
+}
+
+resp::Reply error_reply(std::string text) { return {.type = resp::Reply::Type::error, .text = std::move(text)}; }
+
+Probe sentinel_with_view(const std::string& member, bool isolated) {
+  Json view = Json::parse(R"({"groups": [{"name": "shop", "health": "degraded", "summary": "db3 is down.", "members": [
+      {"name": "db3", "node": {"ip": "10.0.0.3", "port": 6379}, "sentinel": null,
+       "problems": [{"part": "node", "cause": "It is \u001b[2Jsilent.", "next_step": "Start it."}]}]}]})");
+  view["groups"][0]["isolated"] = isolated;
+  return {server_of(member, Role::sentinel), Fault::none, "", {{.text = view.dump()}}};
+}
+
+TEST(CliTarget, AMemberAsksItsOwnSentinelFirst) {
+  const std::vector services = {
+      configured(Role::node, "6379", "group-name shop\ngroup-members a b:7000:27000\nrequirepass-file pw"),
+      configured(Role::sentinel, "26379",
+                 "port 0\ntls-port 5000\ntls-cert-file /c\nbind 10.0.0.1\ngroup-name shop\n"
+                 "group-members a b:7000:27000 balancer:0\nrequirepass-file pw")};
+  const Target target = target_of(services, {}).value();
+  EXPECT_EQ(target.group, "shop");
+  EXPECT_THAT(target.sentinels,
+              ElementsAre(Field(&Server::address, Endpoint{"10.0.0.1", 5000}),
+                          Field(&Server::address, Endpoint{"a", 5000}), Field(&Server::address, Endpoint{"b", 27000})));
+  EXPECT_EQ(target.nodes.size(), 2);
+  EXPECT_EQ(target.for_sentinels.password_file, "/var/lib/holdfast/26379/pw");
+  EXPECT_EQ(target.tls.value().cert_file, "/c");
+}
+
+TEST(CliTarget, AClassicSentinelHasSeparatePasswordsForItsNodes) {
+  const std::vector services = {configured(Role::node, "6379", "requirepass n"),
+                                configured(Role::sentinel, "26379",
+                                           "sentinel monitor m 10.0.0.1 6379 2\nsentinel auth-pass m n\n"
+                                           "sentinel known-sentinel m 10.0.0.2 26379 id")};
+  const Target target = target_of(services, {}).value();
+  EXPECT_EQ(target.sentinels.size(), 2);
+  EXPECT_TRUE(target.for_sentinels.empty());
+  EXPECT_EQ(target.for_nodes.password, "n");
+}
+
+TEST(CliTarget, OptionsChooseAmongProxiesOrReplaceThem) {
+  const std::vector services = {configured(Role::proxy, "1", "proxy-group a\nproxy-sentinel x 1\nsentinel-pass p"),
+                                configured(Role::proxy, "2", "proxy-group b\nproxy-sentinel y 2\nsentinel-pass q")};
+  EXPECT_THAT(target_of(services, {}).value().sentinels, ElementsAre(Field(&Server::member, "x")));
+  EXPECT_EQ(target_of(services, {.group = "b"}).value().for_sentinels.password, "q");
+  EXPECT_EQ(target_of(services, {.host = "[::1]"}).value().sentinels.at(0).address, (Endpoint{"::1", 26379}));
+  EXPECT_EQ(target_of(services, {.host = "z:6379"}).value().sentinels.at(0).address, (Endpoint{"z", 6379}));
+  EXPECT_FALSE(target_of(services, {.host = "z:port"}));
+}
+
+TEST(CliProbe, TellsAWrongPasswordFromOtherRefusals) {
+  const Server server = server_of("db2", Role::sentinel);
+  const access::Login login("", "pw");
+  const auto fault = [&](const access::Login& used, std::vector<resp::Reply> replies) {
+    return answered_probe(server, used, replies).fault;
+  };
+  EXPECT_EQ(fault(login, {error_reply("WRONGPASS x"), error_reply("NOAUTH x")}), Fault::wrong_password);
+  EXPECT_EQ(fault({}, {error_reply("NOAUTH x")}), Fault::needs_password);
+  EXPECT_EQ(fault(login, {error_reply("ERR AUTH called without any password configured"), {}}), Fault::none);
+  EXPECT_TRUE(predates_view(answered_probe(server, {}, std::vector{error_reply("ERR no such path: /api/v1/status")})));
+}
+
+TEST(CliProbe, PrefersASentinelThatReachesAMajority) {
+  std::vector probes = {Probe{server_of("db1", Role::sentinel)}, sentinel_with_view("db2", true),
+                        sentinel_with_view("db3", false)};
+  EXPECT_EQ(best_view(probes), &probes[2]);
+  probes[2].replies[0].text = "not JSON";
+  EXPECT_EQ(best_view(probes), &probes[1]);
+}
+
+TEST(CliDoctor, EachFaultNamesTheMemberAndANextStep) {
+  ConnectionFacts facts;
+  facts.target.for_sentinels.password_file = "/pw";
+  facts.sentinels = {failed_probe(server_of("bd1", Role::sentinel), {}, true),
+                     failed_probe(server_of("db2", Role::sentinel), {"", ECONNREFUSED}, false),
+                     failed_probe(server_of("db3", Role::sentinel), {"", EHOSTUNREACH}, false),
+                     {server_of("db4", Role::sentinel), Fault::wrong_password}};
+  facts.nodes = {failed_probe(server_of("bd1", Role::node), {}, true),
+                 {server_of("db2", Role::node), Fault::needs_password}};
+  EXPECT_THAT(problems(diagnose_group(facts)),
+              ElementsAre(HasSubstr("bd1 does not resolve. If it is mistyped"),
+                          HasSubstr("db2 refuses connections on port 26379. Run 'holdfast doctor' on db2"),
+                          HasSubstr("db3 does not reply on port 26379. Check that db3 is up"),
+                          HasSubstr("db4 rejects the password in /pw. All hosts")));
+}
+
+TEST(CliDoctor, OneCauseIsOneProblem) {
+  ConnectionFacts facts{.sentinels = {{server_of("db2", Role::sentinel), Fault::refused}},
+                        .nodes = {{server_of("db2", Role::node), Fault::refused}}};
+  EXPECT_THAT(problems(diagnose_group(facts)),
+              ElementsAre(HasSubstr("db2 refuses connections on ports 6379 and 26379")));
+  facts.stopped_here = {facts.sentinels[0].server, facts.nodes[0].server};
+  EXPECT_THAT(problems(diagnose_group(facts)), IsEmpty());
+}
+
+TEST(CliDoctor, TheViewAddsOnlyWhatThisHostHasNotSeenItself) {
+  ConnectionFacts facts{.sentinels = {sentinel_with_view("db1", false)}};
+  EXPECT_THAT(problems(diagnose_group(facts)),
+              ElementsAre("db3: It is \\x1b[2Jsilent. Start it.", HasSubstr("shop is degraded")));
+  const std::vector<Server> further = further_servers(facts.target, *view_of(facts.sentinels[0]));
+  EXPECT_THAT(further, ElementsAre(Server{"db3", Role::node, {"10.0.0.3", 6379}}));
+  facts.nodes = {Probe{further.at(0), Fault::refused}};
+  EXPECT_THAT(problems(diagnose_group(facts)), ElementsAre(HasSubstr("db3 refuses"), HasSubstr("shop is degraded")));
+}
+
+TEST(CliDoctor, FindsAProxyOnTheNodesPort) {
+  std::vector<ServiceFacts> services = {
+      {configured(Role::node, "6379", "bind *")},
+      {.service = configured(Role::proxy, "6379", "bind 127.0.0.1"), .active = false, .used_ports = {6379}}};
+  EXPECT_THAT(problems(diagnose_host(services)),
+              ElementsAre(HasSubstr("both use port 6379. Change the port in /etc/holdfast/proxy-6379.conf to 7379"),
+                          HasSubstr("holdfast-proxy@6379 is not running")));
+  services[0].service.config.set("bind", {"10.0.0.1"});
+  services[1].active = true;
+  EXPECT_THAT(problems(diagnose_host(services)), IsEmpty());
+}
+
+TEST(CliDoctor, FindsAFullDiskAndAnUnreadableFile) {
+  std::vector<ServiceFacts> services = {
+      {.service = configured(Role::node, "6379", ""), .space = FileSystem::Space{1 << 28, 1ULL << 33}}};
+  EXPECT_THAT(problems(diagnose_host(services)), IsEmpty());
+  EXPECT_THAT(diagnosis_text(diagnose_host(services), false), HasSubstr("is nearly full: 256 MB of 8192 MB"));
+  services[0].space->available = 0;
+  services[0].valid = false;
+  services[0].check_output =
+      "/etc/holdfast/6379.conf:3: error: Cannot use it: /pw: Permission denied ('x')\nThe configuration has 1 error.\n";
+  EXPECT_THAT(problems(diagnose_host(services)),
+              ElementsAre(HasSubstr("chown holdfast: /pw'"), HasSubstr("/var/lib/holdfast/6379 is full")));
+}
+
+}  // namespace
+}  // namespace holdfast::sentinel::cli

@@ -1,0 +1,76 @@
+#include "sentinel/cli/request.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "common/base/split_args.h"
+
+namespace holdfast::sentinel::cli {
+namespace {
+
+using testing::HasSubstr;
+using testing::Not;
+
+Result<Request> parsed(std::string_view line) { return parse_request(*split_args(line)); }
+
+std::string usage_error(std::string_view line) {
+  const auto request = parsed(line);
+  return request ? "" : request.error().text;
+}
+
+TEST(CliRequest, ReadsOptionsAnywhereAndInBothSpellings) {
+  const Request request = parsed("init proxy db1 --port=7000 db2 --password-file pw --yes db3").value();
+  EXPECT_EQ(request.command, Command::init_proxy);
+  EXPECT_THAT(request.operands, testing::ElementsAre("db1", "db2", "db3"));
+  EXPECT_EQ(request.port, 7000);
+  EXPECT_EQ(request.password_file, "pw");
+  EXPECT_TRUE(request.yes);
+}
+
+TEST(CliRequest, SuggestsWhatWasMeant) {
+  EXPECT_THAT(usage_error("stauts"), HasSubstr("Did you mean 'holdfast status'?"));
+  EXPECT_THAT(usage_error("switch"), HasSubstr("Did you mean 'holdfast switchover'?"));
+  EXPECT_THAT(usage_error("failover"), HasSubstr("Did you mean 'holdfast switchover'?"));
+  EXPECT_THAT(usage_error("init memebr a b c"), HasSubstr("Did you mean 'holdfast init member'?"));
+  EXPECT_THAT(usage_error("status --wach"), HasSubstr("Did you mean '--watch'?"));
+  EXPECT_THAT(usage_error("xyzzy"), Not(HasSubstr("Did you mean")));
+  EXPECT_THAT(usage_error("\"\\x1b[2J\""), Not(HasSubstr("\x1b")));
+}
+
+TEST(CliRequest, TakesNoPasswordAndDoesNotRepeatOne) {
+  for (const char* line : {"status -a hunter2", "init member a b c --password=hunter2", "doctor --pass hunter2"}) {
+    EXPECT_THAT(usage_error(line), testing::AllOf(HasSubstr("--password-file"), Not(HasSubstr("hunter2"))));
+  }
+}
+
+TEST(CliRequest, RejectsMistakenArguments) {
+  for (const auto& [line, message] : std::initializer_list<std::pair<const char*, const char*>>{
+           {"init", "'member' or 'proxy'"},
+           {"init member db1 db2", "at least three"},
+           {"init proxy", "List them all"},
+           {"init member db1,db2,db3", "Separate the members by spaces"},
+           {"init member db1:7000 db2 db3", "leave out ports"},
+           {"init member db1 db2 DB1", "DB1 is listed twice"},
+           {"init member a b c --tls-cert x", "all of --tls-cert"},
+           {"init member a b c --ask-password --generate-password", "only one"},
+           {"init proxy a --cache", "no option '--cache'"},
+           {"init proxy a --port 70000", "from 1 to 65535"},
+           {"init proxy a --port --yes", "needs a value"},
+           {"status db1", "does not take the argument 'db1'"},
+           {"status --json=1", "takes no value"},
+           {"status --timeout 5", "only to --wait"},
+           {"switchover db1 db2", "'db2'"}}) {
+    EXPECT_THAT(usage_error(line), HasSubstr(message)) << line;
+  }
+}
+
+TEST(CliRequest, HelpWinsOverOtherArguments) {
+  EXPECT_THAT(parsed("").value().help, HasSubstr("init member HOST..."));
+  EXPECT_THAT(parsed("help status").value().help, HasSubstr("--watch"));
+  EXPECT_THAT(parsed("recover --yes -h").value().help, HasSubstr("Usage: holdfast recover"));
+  EXPECT_THAT(parsed("init --help").value().help, testing::AllOf(HasSubstr("init member"), HasSubstr("init proxy")));
+  EXPECT_EQ(parsed("recover --yes -h").value().command, Command::help);
+}
+
+}  // namespace
+}  // namespace holdfast::sentinel::cli
