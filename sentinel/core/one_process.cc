@@ -11,6 +11,10 @@ namespace {
 
 bool is_known(const Node& node) { return node.command.up() && node.info_current && node.run_id; }
 
+bool is_listed(const MonitoredPrimary& p, const Endpoint& address) {
+  return std::ranges::find(p.node->info.replicas, address) != p.node->info.replicas.end();
+}
+
 // Returns the instance at whose address the process is to be known instead, or null. The primary's address is the one
 // that clients are told; a primary that calls itself a replica may be at a virtual IP that has moved.
 const Node* known_better_as(const MonitoredPrimary& p, const Node& replica) {
@@ -20,12 +24,28 @@ const Node* known_better_as(const MonitoredPrimary& p, const Node& replica) {
   const bool is_spare = p.node->info.role == Role::primary ? here || !primary_here : here && !primary_here;
   if (is_spare && is_same(*p.node)) return p.node.get();
   const auto rank = [&](const Node& node) {
-    const bool listed = std::ranges::find(p.node->info.replicas, node.address) != p.node->info.replicas.end();
-    return std::tuple(p.failover->promoted != &node, is_loopback(node.address.host), !listed, node.address);
+    return std::tuple(p.failover->promoted != &node, is_loopback(node.address.host), !is_listed(p, node.address),
+                      node.address);
   };
   const auto better = std::ranges::find_if(
       p.replicas, [&](const auto& entry) { return is_same(*entry.second) && rank(*entry.second) < rank(replica); });
   return better == p.replicas.end() ? nullptr : better->second.get();
+}
+
+// A replica that has moved to its TLS port would otherwise be promoted at the plain one, which is closed later. Once the
+// primary lists it at a second address instead of the known one, that address is examined again.
+void reconsider_moved_replicas(Step& step, MonitoredPrimary& p) {
+  const size_t moved = std::erase_if(p.second_addresses, [&](const auto& second) {
+    return !is_loopback(second.first.host) && is_listed(p, second.first) &&
+           std::ranges::any_of(p.replicas, [&](const auto& entry) {
+             const Node& known = *entry.second;
+             return known.run_id == second.second.process && !is_listed(p, known.address) &&
+                    p.failover->promoted != &known && !p.is_primary_itself(known);
+           });
+  });
+  if (moved == 0) return;
+  p.node->info_wanted = true;
+  step.look_again();
 }
 
 }  // namespace
@@ -47,6 +67,7 @@ void forget_second_addresses(Step& step, Connections& connections, MonitoredPrim
     step.save_soon();
     step.touch(p);
   }
+  reconsider_moved_replicas(step, p);
 }
 
 }  // namespace holdfast::sentinel

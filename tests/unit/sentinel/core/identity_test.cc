@@ -144,6 +144,30 @@ TEST(Identity, AReplicaWithTwoAddressesIsOne) {
   EXPECT_TRUE(harness.noticed("-slave slave 10.0.0.100:7000"));
 }
 
+// A replica that moves to TLS serves both ports for a while, and the old one is closed afterwards.
+TEST(Identity, AReplicaIsKnownAtTheAddressThatThePrimaryNowLists) {
+  const Endpoint moved{kReplica1.host, 6380};
+  PersistentState state = usual_state();
+  state.primaries[0].replicas.push_back(moved);
+  Harness harness(std::move(state));
+  script_usual(harness);
+  harness.server(kReplica1).run_id = id('1').str();
+  harness.server(moved) = harness.server(kReplica1);
+  harness.start();
+  harness.run_for(30s);
+  const std::string old_forgotten = "-slave slave " + kReplica1.host + ":6379";
+  ASSERT_TRUE(harness.noticed("-slave slave " + moved.host + ":6380"));
+  ASSERT_FALSE(harness.noticed(old_forgotten));
+
+  std::ranges::replace(harness.server(kPrimary).replicas, kReplica1, moved);
+  harness.run_for(15s);
+  EXPECT_TRUE(harness.noticed(old_forgotten));
+  EXPECT_EQ(harness.core.replica_fields("mymaster", harness.now)->size(), 2u);
+  const size_t requests = harness.server(kReplica1).count(Request::Kind::info);
+  harness.run_for(60s);
+  EXPECT_EQ(harness.server(kReplica1).count(Request::Kind::info), requests);
+}
+
 // It disconnects the node's clients each time, and us with them.
 TEST(Identity, AnOrderThatDoesNotHelpIsRepeatedLessAndLess) {
   UsualHarness harness;
