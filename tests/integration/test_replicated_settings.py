@@ -398,7 +398,7 @@ def test_a_sentinel_whose_user_is_only_in_the_data_logs_in_after_the_load(space:
     space.sentinel("sentinel", f"sentinel monitor g 127.0.0.1 {node.port} 1\nsentinel auth-user g watcher\nsentinel auth-pass g secret\n")
     poll(lambda: "cmdstat_auth:" in call(node, "INFO commandstats"), 30, "the sentinel has tried to log in")
     succeed(node, "CONFIG SET key-load-delay 0")
-    poll(lambda: call(node, "CLIENT LIST").count("user=watcher") >= 2, 30, "the sentinel has logged in")
+    poll(lambda: re.search("-cmd .*user=watcher", call(node, "CLIENT LIST")), 30, "the sentinel has logged in")
 
 
 def test_a_client_cannot_protect_its_user_by_taking_the_name_of_a_sentinel(space: Workspace, connect: Callable) -> None:
