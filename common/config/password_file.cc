@@ -7,6 +7,7 @@
 #include <system_error>
 #include <utility>
 
+#include "common/base/random.h"
 #include "common/base/text.h"
 #include "common/config/text_file.h"
 #include "common/log/log.h"
@@ -97,6 +98,9 @@ void PasswordFile::load(std::string_view given, std::vector<LateMistake>& mistak
     passwords_ = *std::move(found);
   } else {
     mistakes.push_back({{name}, fmt::format("Cannot use {}: {}", name, found.error().text)});
+    // Without any password, a server that starts all the same would admit everyone.
+    passwords_ = {fmt::format("{:016x}{:016x}", system_random(), system_random())};
+    problem_ = found.error().text;
   }
 }
 

@@ -109,10 +109,18 @@ std::vector<config::LateMistake> load_users(access::Users& users, std::span<cons
 }
 
 Result<> check_none(std::span<const config::LateMistake> mistakes) {
-  for (const config::LateMistake& mistake : mistakes) log::warning("{}", mistake.reason);
-  if (mistakes.empty()) return {};
-  if (mistakes.front().options.front() == "user") log::warning("Critical error while loading ACLs. Exiting.");
-  const std::string& reason = mistakes.front().reason;
+  // Monitoring must not keep the data from being served.
+  const auto is_fatal = [](const config::LateMistake& mistake) {
+    return mistake.options.front() != "http-password-file";
+  };
+  for (const config::LateMistake& mistake : mistakes) {
+    log::warning("{}{}", mistake.reason,
+                 is_fatal(mistake) ? "" : ". HTTP serves only the health checks until the file is fixed.");
+  }
+  const auto fatal = std::ranges::find_if(mistakes, is_fatal);
+  if (fatal == mistakes.end()) return {};
+  if (fatal->options.front() == "user") log::warning("Critical error while loading ACLs. Exiting.");
+  const std::string& reason = fatal->reason;
   return std::unexpected(Error{reason, config::may_come_yet(reason) ? 0 : config::kMistake});
 }
 

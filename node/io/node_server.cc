@@ -356,9 +356,9 @@ std::vector<config::LateMistake> NodeServer::load_access() {
   requirepass_file_.load(options_.requirepass, mistakes);
   masterauth_file_.load(options_.replication.primary_password, mistakes);
   site_password_file_.load(options_.site.password, mistakes);
-  http_password_file_.load("", mistakes);
   if (mistakes.empty() && requirepass_file_.configured())
     server_.users.set_file_passwords(requirepass_file_.passwords());
+  http_password_file_.load("", mistakes);
   std::ranges::move(server::load_users(server_.users, options_.users.lines(), acl_file_, options_.requirepass),
                     std::back_inserter(mistakes));
   std::ranges::move(server::rename_commands(options_.renamed_commands,

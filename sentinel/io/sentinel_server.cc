@@ -90,9 +90,9 @@ std::vector<config::LateMistake> SentinelServer::prepare() {
   auto mistakes = server::rename_commands(options_.renamed_commands, rename, access::is_absent);
   requirepass_file_.load(options_.users.password, mistakes);
   masterauth_file_.load("", mistakes);
-  http_password_file_.load("", mistakes);
   if (mistakes.empty() && requirepass_file_.configured())
     server_.users.set_file_passwords(requirepass_file_.passwords());
+  http_password_file_.load("", mistakes);
   std::ranges::move(load_users(), std::back_inserter(mistakes));
   return mistakes;
 }

@@ -164,15 +164,26 @@ def test_the_password_changes_without_a_restart(space: Workspace) -> None:
 
 @pytest.mark.parametrize("program", PROTECTED)
 @pytest.mark.parametrize(("content", "cause"), [(None, "No such file"), (" \n", "is empty"), (f"{OLD}\nb\nc\n", "has 3 lines")])
-def test_no_program_starts_with_an_unusable_file(space: Workspace, program: str, content: str | None, cause: str) -> None:
-    file, conf = space.folder / "http-password", space.folder / "test.conf"
+def test_an_unusable_file_locks_only_http_until_it_is_fixed(space: Workspace, program: str, content: str | None, cause: str) -> None:
+    file, conf, port, http_port = space.folder / "http-password", space.folder / "test.conf", free_port(), free_port()
     if content is not None:
         file.write_text(content)
-    own = "proxy-group shop\nproxy-sentinel 127.0.0.1 1\n" if program == "proxy" else ""
-    conf.write_text(f"port 0\nunixsocket {space.folder}/socket\nhttp-password-file {file}\n{own}")
+    (space.folder / "password").write_text("for-the-data\n")
+    own = "proxy-group shop\nproxy-sentinel 127.0.0.1 1\n" if program == "proxy" else f"requirepass-file {space.folder}/password\n"
+    conf.write_text(f"port {port}\nbind 127.0.0.1\nhttp-port {http_port}\nhttp-password-file {file}\n{own}")
     command: list[str | pathlib.Path] = [space.binary("node" if program == "node" else "sentinel"), conf]
     command += ["--proxy"] if program == "proxy" else []
-    for mode in (["--check-config"], []):
-        done = subprocess.run(command + mode, cwd=space.folder, capture_output=True, text=True, timeout=patience(30), check=False)
-        said = done.stdout + done.stderr
-        assert done.returncode != 0 and "Cannot use http-password-file" in said and cause in said and OLD not in said, said
+    checked = subprocess.run([*command, "--check-config"], cwd=space.folder, capture_output=True, text=True, timeout=patience(30),
+                             check=False)
+    assert checked.returncode != 0
+
+    server = Server(program, command, space.folder, port)
+    server.http_port = http_port
+    space.processes.append(server)
+    poll(lambda: get(server, "/livez").status == 200, 30, "the health checks are served")
+    for said in (checked.stdout + checked.stderr, server.log()):
+        assert "Cannot use http-password-file" in said and cause in said and OLD not in said, said
+    assert {get(server, "/metrics", authorization).status for authorization in ("", basic(""), basic(OLD), "Bearer ")} == {401}
+    assert program == "proxy" or "NOAUTH" in server.cli("PING")
+    file.write_text(f"{NEW}\n")
+    poll(lambda: get(server, "/metrics", basic(NEW)).status == 200, 30, "the password has been read")
