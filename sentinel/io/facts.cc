@@ -222,6 +222,8 @@ ServiceFacts FactsCollector::service_of(const MonitoredPrimaryFacts& primary, co
 std::shared_ptr<const std::vector<LoadSample>> FactsCollector::samples_of(const MonitoredPrimaryFacts& group,
                                                                           Instant now, WallTime wall) {
   constexpr size_t kKept = LoadSample::kKeptFor / LoadSample::kPeriod;
+  constexpr size_t kMostGroups = 500;  // The samples of each take about 9 KB.
+  if (samples_.size() >= kMostGroups && !samples_.contains(group.name)) return nullptr;
   Samples& known = samples_[group.name];
   if (known.all != nullptr && now - known.taken_at < LoadSample::kPeriod) return known.all;
   std::vector<LoadSample> all;

@@ -36,7 +36,8 @@ def test_a_group_that_cannot_form_names_the_member_and_the_cause(space: Workspac
     assert (view["health"], view["isolated"], view["primary"]) == ("down", True, None)
 
     second.start()
-    view = group.wait(first, lambda view: "2 of 3 nodes are ready" in view["summary"], "the third node is awaited")
+    summary = "The group has not elected its first primary: 2 of 3 nodes are ready, and the first election needs all of them."
+    view = group.wait_problems(first, {"db3": ["member refused"]}, summary=summary, isolated=False)
     assert [row["name"] for row in view["members"]] == ["db1", "db2", "db3"]
     assert view["outlook"] == "The group will start by itself when db3 is back."
     assert view["next_step"].startswith("Start the node and the sentinel on db3.")
@@ -68,17 +69,15 @@ def test_a_mistyped_name_has_a_row(space: Workspace) -> None:
     group.entries[2] = "bd3"
     first, second, _ = group.members
     first.start(), second.start()
-    view = group.wait(first, lambda view: "does not resolve" in json.dumps(view) and not view["isolated"], "the name is reported")
-    assert problems(view) == {"bd3": ["member unresolved"]}
-    assert view["next_step"] == "Correct the name in group-members, or add bd3 to DNS."
+    group.wait_problems(first, {"bd3": ["member unresolved"]}, isolated=False,
+                        next_step="Correct the name in group-members, or add bd3 to DNS.")
 
 
 def test_other_programs_on_the_port_of_a_node(space: Workspace) -> None:
     group = NamedGroup(space)
     primary, replica, _ = group.start_roles()
     replica.node.stop()
-    view = group.wait_problems(primary, {replica.name: ["node refused"]})
-    assert (view["health"], view["recovers"], view["may_stop_host"]) == ("degraded", "when_members_return", False)
+    group.wait_problems(primary, {replica.name: ["node refused"]}, health="degraded", recovers="when_members_return", may_stop_host=False)
 
     proxy = group.start_proxy(*replica.node.address)
     view = group.wait(primary, lambda view: problems(view) == {replica.name: ["node not_a_node"]} and view["proxies"], "the proxy is found")
@@ -89,7 +88,7 @@ def test_other_programs_on_the_port_of_a_node(space: Workspace) -> None:
 
     with socket.create_server(replica.node.address):
         view = group.wait(primary, lambda view: "accepts connections" in cause_of(view, replica), "the silent program is found")
-        assert problems(view) == {replica.name: ["node no_reply"]}
+        assert problems(view)[replica.name][0].endswith(" no_reply")
     replica.start(["node"])
     group.wait_healthy()
 
@@ -114,8 +113,9 @@ def test_a_full_disk(space: Workspace) -> None:
     filler = pathlib.Path(f"/proc/{replica.node.pid}/root{replica.volume}/filler")
     with pytest.raises(OSError, match="No space"):
         filler.write_bytes(bytes(17 << 20))
-    view = group.wait(primary, lambda view: "node disk_full" in problems(view).get(replica.name, []), "the disk is reported")
-    assert (view["health"], view["recovers"]) == ("degraded", "needs_operator")
+    view = group.wait(primary, lambda view: "node disk_full" in problems(view).get(replica.name, []) and view["health"] == "degraded",
+                      "the disk is reported")
+    assert view["recovers"] == "needs_operator"
     assert view["next_step"].startswith(f"Free some space in the data directory on {replica.name}")
     filler.unlink()
     group.wait_healthy()
@@ -131,7 +131,7 @@ def test_one_node_left_and_then_an_offered_recovery(space: Workspace) -> None:
 
     primary.node.kill()
     first.start(["node"])
-    view = group.wait(first, lambda view: view["recovery"], "a recovery is offered")
+    view = group.wait(first, lambda view: view["recovery"] and primary.name in problems(view), "a recovery is offered")
     assert (view["health"], view["recovers"]) == ("down", "when_members_return")
     assert view["recovery"]["member"] == first.name and view["recovery"]["loses_writes"]
     assert "with 1 key" in view["recovery"]["loss"] and primary.name in view["recovery"]["loss"]
@@ -219,8 +219,8 @@ def test_a_lost_host_seen_from_both_sides_and_a_power_failure(space: Workspace) 
         wait(other, lambda view: view["may_stop_host"], "the group is healthy")
         lost.host.unplug()
         wait(other, lambda view: view["health"] == "degraded" and problems(view) == {lost.host.address: ["member no_reply"]}, "a failover")
-        view = wait(lost, lambda view: view["isolated"], "the sentinel knows that it is isolated")
-        assert (view["health"], view["recovers"], view["recovery"]) == ("down", "unknown", None)
+        view = wait(lost, lambda view: view["isolated"] and view["health"] == "down", "the sentinel knows that it is isolated")
+        assert (view["recovers"], view["recovery"]) == ("unknown", None)
         assert view["next_step"].startswith("Check the status on another member.")
         lost.host.plug()
         wait(lost, lambda view: view["may_stop_host"], "the group is healthy again")

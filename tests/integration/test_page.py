@@ -191,13 +191,13 @@ def test_the_page_shows_a_group_that_is_healthy_degraded_and_down(space: Workspa
         poll(lambda: len(page.find_elements("css selector", ".charts figure:has(.line)")) == 4, 40, "each chart has a line", 0.2)
         links = page.execute_script("return [...document.querySelectorAll('.members a')].map((link) => link.href)")
         assert links == [f"http://{name}:{group.http_ports['node']}/" for name in group.entries]
-        assert text_of(page, ".now strong") == "healthy"
+        wait_text(".now strong", "healthy")
         check_both_widths(page, "healthy")
 
         lost, last = (member for member in reversed(group.members) if member is not primary)
         lost.node.kill()
         wait_text(".now", f"but {lost.name} has a problem")
-        assert text_of(page, ".now strong") == "degraded"
+        wait_text(".now strong", "degraded")
         check_both_widths(page, "degraded")
 
         last.node.kill()

@@ -59,8 +59,10 @@ class NamedGroup(JoinedGroup):
     def wait(self, member: Member, holds: Callable[[dict], object], what: str) -> dict:
         return wait_view(lambda: view_of(member.sentinel), holds, what)
 
-    def wait_problems(self, member: Member, expected: dict[str, list[str]]) -> dict:
-        return self.wait(member, lambda view: problems(view) == expected, f"the problems are {expected}")
+    def wait_problems(self, member: Member, expected: dict[str, list[str]], **fields: object) -> dict:
+        """Waits for the fields too, because a slow reply changes the view for a moment."""
+        return self.wait(member, lambda view: problems(view) == expected and fields.items() <= view.items(),
+                         f"the problems are {expected}, with {fields}")
 
     def wait_healthy(self) -> dict:
         views = [self.wait(member, lambda view: view["may_stop_host"] and view["health"] == "healthy", "the group is healthy")

@@ -58,6 +58,20 @@ TEST(Facts, GroupsMayComeAndGoWhileTheyAreCollected) {
   EXPECT_TRUE(collection.instances.contains(kReplica1));
 }
 
+TEST(Facts, TheChartsKeepTheLastTenMinutes) {
+  Collected group;
+  const auto info_of = [](const Endpoint&) { return nullptr; };
+  std::shared_ptr<const std::vector<LoadSample>> samples;
+  for (int64_t second = 0; second <= 700; ++second) {
+    const auto facts = group.collector.finish(FactsCollector::begin(group.core), group.core, info_of,
+                                              group.now + Seconds(second), from_unix_ms(second * 1000));
+    samples = facts.primaries[0].samples;
+  }
+  EXPECT_EQ(samples->size(), 120u);
+  EXPECT_EQ(samples->front().unix_ms, 105'000);
+  EXPECT_EQ(samples->back().unix_ms, 700'000);
+}
+
 TEST(Facts, TheNodeSaysWhetherItAcceptsWrites) {
   Collected group;
   group.infos[kPrimary] = {"write_obstacle:too_few_voters\r\n", group.now};
