@@ -28,6 +28,11 @@ Seat::Process best_of(std::span<const Contact> contacts, std::span<const std::st
   Seat::Process best{{hosts.front(), port}};
   for (const Contact& contact : contacts) {
     if (contact.address.port != port || std::ranges::find(hosts, contact.address.host) == hosts.end()) continue;
+    // A peer's address is also probed until its own connection is up.
+    const auto is_monitored_here = [&](const Contact& other) {
+      return other.is_monitored() && other.address == contact.address;
+    };
+    if (!contact.is_monitored() && std::ranges::any_of(contacts, is_monitored_here)) continue;
     if (rank_of(&contact) > rank_of(best.contact)) best = {contact.shown, &contact};
   }
   return best;

@@ -279,6 +279,14 @@ TEST(Members, AHostWithTwoAddressesHasOneRow) {
   EXPECT_THAT(rows_of(group), ElementsAre("db1", "db2", "db3"));
 }
 
+TEST(Members, APeerThatIsAlsoProbedHasOneRow) {
+  SampleGroup group;
+  group.report.sentinels.push_back(group.sentinel(3));
+  group.report.sentinels.back().kind = Contact::Kind::searched;
+  group.sentinel(3).identified = false;
+  EXPECT_THAT(rows_of(group), ElementsAre("db1", "db2", "db3, sentinel connecting"));
+}
+
 TEST(Members, AHostMayRunOnlyASentinelOrNothing) {
   SampleGroup group;
   for (const int n : {4, 5}) group.add_member(n);
