@@ -38,7 +38,11 @@ class Dev:
         with self.output.open("w") as output:
             self.process = subprocess.Popen([BIN / "holdfast", "dev", "--port", str(self.port), *map(str, options)], stdout=output,
                                             stderr=output, env={**os.environ, "TMPDIR": str(self.folder)})
-        poll(lambda: "kill -9" in self.output.read_text() or self.process.poll() is not None, 90, "holdfast dev reports its primary")
+        try:
+            poll(lambda: "kill -9" in self.output.read_text() or self.process.poll() is not None, 90, "holdfast dev reports its primary")
+        except AssertionError:
+            self.close()
+            raise
         assert self.process.poll() is None or "in use" in self.output.read_text(), self.output.read_text()
         return self.process.poll() is None
 
@@ -84,6 +88,13 @@ def test_dev_survives_the_crash_that_it_suggests_and_leaves_nothing(tmp_path: pa
         assert len(children) == 7
     assert not dev.directory.exists()
     assert not [pid for pid in children if pathlib.Path("/proc", pid).exists()]
+
+
+def test_dev_runs_a_cache_and_keeps_a_chosen_directory(tmp_path: pathlib.Path) -> None:
+    kept = tmp_path / "kept"
+    with contextlib.closing(Dev(tmp_path, "--cache", "--dir", kept)) as dev:
+        assert dev.client().config_get("maxmemory-policy") == {"maxmemory-policy": "allkeys-lru"}
+    assert "strict-mode no" in (kept / "node1/node.conf").read_text().splitlines()
 
 
 @pytest.mark.quick
@@ -171,6 +182,10 @@ def test_status_explains_why_no_sentinel_answers(tmp_path: pathlib.Path) -> None
         config.write_text("\ufeff" + "\r\n".join(lines))
         status, text = run("status", "--config", config)
     assert status == 3 and f"refuses connections on port {closed}" in text and f"does not reply on port {port}" in text, text
+
+    config.write_text("")
+    status, text = run("switchover", "--config", config)
+    assert status == 1 and "names no sentinel" in text, text
 
 
 @pytest.mark.quick

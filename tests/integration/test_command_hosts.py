@@ -209,7 +209,7 @@ def test_init_sets_up_tls_and_asks_before_it_takes_over_a_node() -> None:
 
         first.run(f"{init} --yes; grep 'maxclients 500' /etc/holdfast/6379.conf.before-init")
         for member in members[1:]:
-            member.run(init)
+            member.run(init.replace("--password-file pw", "--password-file <(cat pw)"))
         first.run("holdfast init proxy db1 db2 db3")
         wait_sound(*members)
         assert recommended.app_client(first, 7379).get("tea") == b"green"

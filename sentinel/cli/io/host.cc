@@ -1,12 +1,15 @@
 #include "sentinel/cli/io/host.h"
 
+#include <fcntl.h>
 #include <ifaddrs.h>
 #include <netinet/in.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <boost/asio/ip/tcp.hpp>
 #include <cerrno>
 #include <cstdlib>
@@ -134,6 +137,18 @@ Result<std::vector<Service>> find_services(const Request& request) {
     if (given) service.role = role_of_config(service.config, service.config_file);
   }
   return services;
+}
+
+std::string rereadable_path(const std::string& path) {
+  struct stat status{};
+  if (::stat(path.c_str(), &status) != 0 || !S_ISFIFO(status.st_mode)) return path;
+  const net::OwnedDescriptor pipe(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  const int copy = ::memfd_create("pipe", MFD_CLOEXEC);  // It stays open until the process ends.
+  if (copy < 0) return path;
+  std::array<char, 8192> bytes{};  // more than a password file may have
+  size_t size = 0;
+  for (ssize_t count = 0; (count = ::read(pipe.get(), bytes.data() + size, bytes.size() - size)) > 0;) size += count;
+  return ::write(copy, bytes.data(), size) == static_cast<ssize_t>(size) ? fmt::format("/proc/self/fd/{}", copy) : path;
 }
 
 bool is_port_in_use(uint16_t port) {

@@ -24,6 +24,9 @@ std::map<std::string, UnitState> read_units();
 // configuration contains its included files.
 Result<std::vector<Service>> find_services(const Request& request);
 
+// Returns a path that can be read like a file, and more than once, also if `path` is a pipe such as /dev/stdin.
+std::string rereadable_path(const std::string& path);
+
 bool is_port_in_use(uint16_t port);
 
 enum class Whereabouts : uint8_t { here, elsewhere, unresolved };

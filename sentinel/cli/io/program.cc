@@ -5,6 +5,7 @@
 #include "common/base/version.h"
 #include "common/log/log.h"
 #include "sentinel/cli/io/commands.h"
+#include "sentinel/cli/io/host.h"
 #include "sentinel/cli/io/terminal.h"
 #include "sentinel/cli/probe.h"
 #include "sentinel/status/terminal_text.h"
@@ -46,11 +47,12 @@ Result<int> dispatch(const Request& request) try {
 int run_command(std::span<const std::string> words) {
   log::set_level(log::Level::nothing);  // The shared code would write the server log to the terminal.
   (void)std::signal(SIGPIPE, SIG_IGN);
-  const auto request = parse_request(words);
+  auto request = parse_request(words);
   if (!request) {
     complain(request.error().text);
     return kUsageError;
   }
+  request->password_file = rereadable_path(request->password_file);
   const Result<int> status = dispatch(*request);
   if (status) return *status;
   complain(status.error().text);

@@ -63,11 +63,16 @@ std::optional<std::string> stop_obstacle_in(const Result<GroupView>& view) {
 Result<int> wait_for_spare_host(const GroupClient& client, const Request& request) {
   Result<GroupView> view;
   std::string reported;
+  Instant next_report{};
   const bool may_stop = wait_until(Seconds(request.timeout_seconds), [&] {
     view = client.view();
     const auto obstacle = stop_obstacle_in(view);
-    if (obstacle && *obstacle != reported) complain("Waiting. " + *obstacle);
-    reported = obstacle.value_or("");
+    // A reason may contain a number that keeps changing.
+    if (const Instant now = SystemClock().now(); obstacle && *obstacle != reported && now >= next_report) {
+      complain("Waiting. " + *obstacle);
+      reported = *obstacle;
+      next_report = now + Seconds(3);
+    }
     return !obstacle;
   });
   if (!view) return std::unexpected(view.error());
