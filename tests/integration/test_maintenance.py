@@ -16,8 +16,7 @@ def commands(page: str, heading: str) -> list[str]:
     return [block.text for block in blocks(page) if block.number in section(page, heading)]
 
 
-RESTART, WAIT = commands(CLASSIC, "Stop or reboot a host")
-FIND_PRIMARY, DISABLE, _ = commands(CLASSIC, "Replace a host")
+FIND_PRIMARY = commands(CLASSIC, "Replace a host")[0]
 
 
 def make_group(machines):
@@ -75,19 +74,24 @@ def test_hosts_of_a_classic_group_are_stopped_and_replaced():
 def test_members_of_a_joined_group_are_stopped_and_replaced() -> None:
     with Machines("db1", "db2", "db3", "db4", "app") as (*members, new, application):
         recommended.start(members, application)
-        primary = recommended.wait_complete(members)
+        recommended.wait_complete(members)
         with recommended.undisturbed_client(application):
-            ask(primary, RESTART)
-            ask(primary, WAIT)
+            follow(PAGE, members, only=section(PAGE, "Stop or reboot a host"), places={"each member in turn": members})
 
             old = recommended.wait_complete(members)
-            remaining = [member for member in members if member is not old]
-            members = [*remaining, new]
-            old.run(DISABLE)
-            recommended.run_step(new, recommended.START_MEMBER, members)
-            for member in remaining:
-                member.run(only_block(PAGE, "Replace a host").text.replace("10.0.0.1 10.0.0.2 10.0.0.4", " ".join(m.name for m in members)))
-                ask(member, WAIT)
+            successor = next(member for member in members if member is not old)
+            follow(PAGE, members, only=section(PAGE, "Move the primary"), values={"db2": successor.name})
+            assert is_primary(successor)
+
+            members = [new, *(member for member in members if member is not successor)]
+            names = " ".join(member.name for member in members)
+            on_members, on_applications = (text.replace("db1 db2 db4", names) for text in commands(PAGE, "Replace a host"))
+            successor.run("holdfast status --wait")
+            status, shown = recommended.on_terminal(successor, on_members, answer="y")
+            assert status == 0, shown
+            for member in members:
+                recommended.run_step(member, on_members, members)
+            recommended.run_step(application, on_applications, members)
             recommended.wait_complete(members).run(recommended.KILL_NODE)
 
 

@@ -34,7 +34,7 @@ class Group:
     """Three members and two application hosts with a proxy each, configured from the samples of the installed package."""
 
     def __init__(self, machines: list[Machine], joined: bool, strict: bool) -> None:
-        self.members, self.applications, self.strict = machines[:3], machines[3:], strict
+        self.members, self.applications, self.joined, self.strict = machines[:3], machines[3:], joined, strict
         names = " ".join(member.name for member in self.members)
         classic = only_block(PAGE, "Setting up").text
         *configure, start = classic.replace("10.0.0.1", machines[0].address).replace("123456", f"'{PASSWORD}'").splitlines()
@@ -80,7 +80,12 @@ class Group:
         early, late = self.applications
         early.run(f"{install} -y ./holdfast_*.deb")
         with self.undisturbed():
-            self.follow(INSTALL, FAIL_OVER, SHOW_VERSION, install=install)
+            if self.joined and install == UPGRADE:
+                primary = self.primary()
+                in_order = sorted(self.members, key=lambda member: member is primary)
+                follow(MAINTENANCE, self.members, only=section(MAINTENANCE, "Upgrade"), places={"each member in turn": in_order})
+            else:
+                self.follow(INSTALL, FAIL_OVER, SHOW_VERSION, install=install)
         late.run(f"{install} -y ./holdfast_*.deb")
         for member in self.members:
             assert_running(member, package, "holdfast-node@6379", "holdfast-sentinel@26379")
