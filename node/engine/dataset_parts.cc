@@ -91,7 +91,7 @@ struct SettingsPart final : DatasetPart {
   }
   void load(Node& node, const SavedParts& saved, LoadKind kind) const override {
     const auto table = settings::parse_table(saved.settings);  // The file's reader has validated it.
-    if (table && node.settings() != nullptr) node.settings()->load(*table, kind == LoadKind::full_sync);
+    if (table && node.settings() != nullptr) node.settings()->load(*table, kind);
   }
 };
 

@@ -25,12 +25,12 @@ bool may_run(const access::User& user, const Arguments& arguments, const access:
   return command != nullptr && user.check(*command, arguments, 0).denial == access::Denial::none;
 }
 
+}  // namespace
+
 bool may_log_in(const access::User& user, uint32_t password_tag) {
   const auto matches = [password_tag](const std::string& hash) { return access::tag_of(hash) == password_tag; };
   return user.on() && (user.nopass() || std::ranges::any_of(user.passwords(), matches));
 }
-
-}  // namespace
 
 bool locks_out(const Peer& peer, const access::User& before, const access::User* after,
                const access::Catalog& catalog) {

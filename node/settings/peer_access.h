@@ -16,6 +16,7 @@ struct Peer {
   uint32_t password_tag = 0;  // see access::tag_of()
 };
 
+bool may_log_in(const access::User& user, uint32_t password_tag);
 // `after` is null if the user is deleted.
 bool locks_out(const Peer& peer, const access::User& before, const access::User* after, const access::Catalog& catalog);
 

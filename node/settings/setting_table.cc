@@ -1,6 +1,7 @@
 #include "node/settings/setting_table.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "common/access/password.h"
@@ -60,14 +61,41 @@ std::optional<Change> parse_change(std::string_view fields) {
   return change;
 }
 
+constexpr size_t kDigestDigits = 16;
+
+// A user's rules begin with its flags and password hashes.
+std::array<std::vector<std::string>, 2> parts_of_value(const std::vector<std::string>& words) {
+  const auto permissions = std::ranges::find_if_not(words, [](const std::string& word) {
+    return word.starts_with('#') || word == "on" || word == "off" || word == "nopass" || word == "sanitize-payload" ||
+           word == "skip-sanitize-payload";
+  });
+  return {{{words.begin(), permissions}, {permissions, words.end()}}};
+}
+
+std::string digest_of_part(const std::vector<std::string>& words) {
+  std::string text;
+  put_value(text, words);
+  return access::hash_of(text).substr(0, kDigestDigits);
+}
+
 }  // namespace
 
 std::string digest_of(const Value& value) {
-  constexpr size_t kDigits = 16;
   if (!value) return {};
-  std::string text;
-  put_value(text, *value);
-  return access::hash_of(text).substr(0, kDigits);
+  const auto [credentials, rest] = parts_of_value(*value);
+  return digest_of_part(credentials) + digest_of_part(rest);
+}
+
+Value with_edits(const Entry& entry, const Value& edited) {
+  if (!edited || edited->size() == 1 || entry.base.size() != 2 * kDigestDigits) return edited;
+  auto [credentials, rest] = parts_of_value(*edited);
+  const bool same_credentials = entry.base.starts_with(digest_of_part(credentials));
+  if (!entry.value) return same_credentials ? Value() : edited;
+  auto changed = parts_of_value(*entry.value);
+  if (same_credentials) credentials = std::move(changed[0]);
+  if (entry.base.ends_with(digest_of_part(rest))) rest = std::move(changed[1]);
+  credentials.insert(credentials.end(), rest.begin(), rest.end());
+  return credentials;
 }
 
 std::string encode(std::span<const Change> changes) {

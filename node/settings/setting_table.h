@@ -45,7 +45,11 @@ struct Change {
 using Changes = std::vector<Change>;
 using Table = std::map<Subject, Entry>;
 
+// A user's credentials and its permissions have a digest each, so that an edit of one leaves the other alone.
 std::string digest_of(const Value& value);
+// Returns the entry's value with those parts of `edited` that differ from its base. Only new credentials bring back a
+// deleted user.
+Value with_edits(const Entry& entry, const Value& edited);
 
 std::string encode(std::span<const Change> changes);
 std::string encode(const Table& table);

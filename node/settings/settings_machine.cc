@@ -60,8 +60,11 @@ bool SettingsMachine::has_room_for(const Subject& subject, const Value& value) c
 Change SettingsMachine::change_of(const Subject& subject, std::string_view author, WallTime now) {
   Value value = host_.running(subject);
   const Value on_disk = host_.on_disk(subject);
-  // Short-lived users must leave nothing behind.
-  if (!value && !on_disk && !host_.loaded(subject)) return {subject, std::nullopt};
+  // Short-lived users must leave nothing behind. A base shows that a former primary's files declare the user.
+  const auto former = table_.find(subject);
+  const bool was_declared =
+      former != table_.end() && (!former->second.base.empty() || former->second.author == kFilesAuthor);
+  if (!value && !on_disk && !host_.loaded(subject) && !was_declared) return {subject, std::nullopt};
   return {subject, Entry{std::move(value), now, std::string(author), digest_of(on_disk), now}};
 }
 
@@ -97,28 +100,43 @@ Changes SettingsMachine::settle(WallTime now) {
   Changes changes;
   for (const auto& [subject, author] : std::exchange(postponed_, {}))
     changes.push_back(std::move(record({&subject, 1}, author, now).front()));
-  for (const Subject& subject : std::exchange(edited_, {})) {
-    log::notice(
-        "All nodes return to their config files for {}, because this primary's files have changed since a "
-        "command set it.",
-        described(subject));
-    changes.push_back(std::move(reset({&subject, 1}).front()));
+  // Removing the entry would return each node to its own files, which may not have been updated yet.
+  Changes edits;
+  for (const Subject& subject : edited_) {
+    const Value loaded = host_.loaded(subject);
+    Entry entry = table_.at(subject);
+    if (Value value = with_edits(entry, loaded); value != entry.value) {
+      log::notice("All nodes now take {} from this primary's config files, which were edited after its last change.",
+                  described(subject));
+      entry = {.value = std::move(value), .time = now, .author = std::string(kFilesAuthor)};
+    }
+    entry.base = digest_of(loaded);
+    entry.based_at = host_.changed_at(subject.kind);
+    edits.push_back({subject, std::move(entry)});
   }
+  apply(edits);
+  changes.insert(changes.end(), edits.begin(), edits.end());
   return changes;
 }
 
-// Without a new base, removing such a line again would not look like an edit, and a revoked user would stay. The entry
-// itself is still needed until the files have been loaded, because the other nodes may not have them yet.
-Changes SettingsMachine::review_files(WallTime now) {
+// Without a new base, removing such a line again would not look like an edit, and a revoked user would stay.
+Changes SettingsMachine::review_files() {
   Changes changes;
   for (const auto& [subject, entry] : table_) {
     if (!follows(subject) || is_postponed(subject) || host_.on_disk(subject) != entry.value) continue;
-    if (host_.loaded_at(subject.kind) > entry.based_at && host_.loaded(subject) == entry.value) {
-      changes.push_back({subject, std::nullopt});
-    } else if (std::string base = digest_of(entry.value); base != entry.base) {
-      changes.push_back({subject, Entry{entry.value, entry.time, entry.author, std::move(base), now}});
-    }
+    std::string base = digest_of(entry.value);
+    if (base == entry.base) continue;
+    const WallTime based_at = std::max(entry.based_at, host_.changed_on_disk_at(subject.kind));
+    changes.push_back({subject, Entry{entry.value, entry.time, entry.author, std::move(base), based_at}});
   }
+  apply(changes);
+  return changes;
+}
+
+Changes SettingsMachine::restore(const Table& entries, WallTime now) {
+  Changes changes;
+  for (const auto& [subject, entry] : entries)
+    changes.push_back({subject, Entry{entry.value, entry.time, entry.author, digest_of(host_.on_disk(subject)), now}});
   apply(changes);
   return changes;
 }
@@ -182,10 +200,10 @@ void SettingsMachine::store(const Change& change) {
   table_.emplace(change.subject, *change.entry);
 }
 
-// Without the comparison of the times, a node that still runs with older files would look edited too.
+// Without the comparison of the times, a node whose files have missed an update would look edited too.
 void SettingsMachine::check_for_edit(const Subject& subject) {
   const auto found = table_.find(subject);
-  if (found != table_.end() && follows(subject) && host_.loaded_at(subject.kind) > found->second.based_at &&
+  if (found != table_.end() && follows(subject) && host_.changed_at(subject.kind) >= found->second.based_at &&
       digest_of(host_.loaded(subject)) != found->second.base) {
     edited_.insert(subject);
   } else {

@@ -19,17 +19,19 @@ class SettingsHost {
   virtual bool is_group_wide(const Subject& subject) const = 0;
   virtual Value running(const Subject& subject) const = 0;
   virtual Result<> apply(const Subject& subject, const Value& value) = 0;
-  // What the files said when the node loaded them, and when that was.
+  // What the files said when the node loaded them, and the latest time at which they can have been changed to that.
   virtual Value loaded(const Subject& subject) const = 0;
-  virtual WallTime loaded_at(Kind kind) const = 0;
+  virtual WallTime changed_at(Kind kind) const = 0;
   // What a restart would load now.
   virtual Value on_disk(const Subject& subject) = 0;
+  virtual WallTime changed_on_disk_at(Kind kind) const = 0;
 };
 
 class SettingsMachine {
  public:
   using Subjects = std::set<Subject>;
   static constexpr size_t kMaxTableBytes = 4 << 20;
+  static constexpr std::string_view kFilesAuthor = "(config files)";
 
   explicit SettingsMachine(SettingsHost& host) : host_(host) {}
 
@@ -50,11 +52,12 @@ class SettingsMachine {
   // Notes such a change while the primary cannot accept writes. settle() records it.
   void postpone(std::span<const Subject> subjects, std::string_view author);
   Changes reset(std::span<const Subject> subjects);
+  Changes restore(const Table& entries, WallTime now);  // records entries of a backup
   bool is_settled() const { return postponed_.empty() && edited_.empty(); }
-  // Records the postponed changes, and resets the subjects that were edited in the files after their last change.
+  // Records the postponed changes, and the values that were edited in the files after their last change.
   Changes settle(WallTime now);
   // Notices the changes that an operator has copied into the files. Call it periodically.
-  Changes review_files(WallTime now);
+  Changes review_files();
 
   // --- On a replica, and during a load.
   void apply(const Changes& changes);

@@ -42,7 +42,7 @@ std::string_view remedy_for(std::string_view setting) {
     return "It is not promoted until you upgrade it or load the modules. Restart it without its data files then.";
   }
   if (setting == "edited-files") {
-    return "Its files override a change by command once it is promoted. Finish the rolling restart, or repeat the "
+    return "Its files replace a replicated change once it is promoted. Finish the rolling restart, or repeat the "
            "command.";
   }
   if (setting == "databases") return "Restart it with the primary's number of databases.";

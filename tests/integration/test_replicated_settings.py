@@ -5,6 +5,7 @@ import hashlib
 import pathlib
 import re
 import resource
+import time
 from collections.abc import Callable, Iterator
 
 import pytest
@@ -245,6 +246,31 @@ def test_a_login_during_the_load_is_told_to_retry_or_is_ended(space: Workspace, 
     assert clients[0]("AUTH billing secret") == "OK"
 
 
+def test_a_replica_ends_the_logins_that_were_revoked_before_it_knew(space: Workspace, connect: Callable) -> None:
+    conf = ON + CACHE + "user app on >leaked +@all\nuser former on >old +@all\nuser rotated on >old +@all\n"
+    primary = space.node("primary", conf)
+    succeed(primary, "ACL SETUSER app resetpass >new")
+    replica = space.node("replica", conf)
+    intruder, former, rotated = (connect(replica.port, f"AUTH {login}") for login in ("app leaked", "former old", "rotated old"))
+    succeed(replica, f"REPLICAOF 127.0.0.1 {primary.port}")
+    catch_up(primary, replica)
+    assert intruder.is_closed() and former("PING") == "PONG"
+    succeed(primary, "ACL SETUSER rotated resetpass >new", "ACL SETUSER former off")
+    assert former.is_closed() and rotated("PING") == "PONG"
+
+
+def test_a_rebuilt_group_takes_the_changes_from_its_backup_when_asked(space: Workspace) -> None:
+    lost = space.node("lost", ON + AOF + FILES)
+    succeed(lost, *CHANGES, "CONFIG SET timeout 100", "SAVE")
+    primary, replica = pair(space)
+    (lost.folder / "dump.rdb").rename(primary.folder / "backup.rdb")
+    succeed(primary, "CONFIG SET timeout 200", "DATASET RESTORE backup.rdb")
+    assert state(primary) == AS_IN_FILES and "SETTINGS RESTORE applies them" in primary.log()
+    assert [call(primary, "SETTINGS RESTORE") for _ in range(2)] == [3, 0]
+    catch_up(primary, replica)
+    assert (state(replica), call(replica, "CONFIG GET timeout")[1], state(restart(space, primary))) == (CHANGED, "200", CHANGED)
+
+
 @pytest.mark.ci
 def test_short_lived_users_leave_nothing_behind(space: Workspace, connect: Callable) -> None:
     primary, replica = pair(space)
@@ -280,7 +306,28 @@ def test_a_later_edit_wins_once_an_edited_node_is_the_primary(space: Workspace) 
         CHANGED, "maxmemory", "edited")
     switch(primary, replica)
     poll(lambda: state(primary) == state(replica) == (CHANGED[0], 32 << 20), 30, "both nodes use the edited files")
-    assert entries(primary).keys() == {"billing", "contractor"}
+    assert [entry["author"] for entry in entries(primary).values()] == ["(config files)", "default", "default"]
+
+
+def test_a_change_holds_on_a_node_whose_files_have_missed_its_copy(space: Workspace) -> None:
+    primary, replica = pair(space)
+    poll(lambda: time.time() > conf_of(replica).stat().st_ctime + 0.1, 30, "the file is older than the changes will be")
+    succeed(primary, *CHANGES)
+    edit(primary, FILES, "maxmemory 64mb\nuser billing on >secret ~* &* +@all\n")
+    primary = restart(space, primary)
+    replica = restart(space, replica)
+    switch(primary, replica)
+    assert state(primary) == state(replica) == CHANGED
+
+
+@pytest.mark.parametrize("old, new", [("maxmemory", "acl-pubsub-default allchannels\nmaxmemory"), ("+@all", "+@all -flushall")])
+def test_an_edit_of_permissions_revives_no_user_or_password(space: Workspace, old: str, new: str) -> None:
+    node = space.node("node", ON + AOF + "maxmemory 12mb\nuser contractor on >old +@all\nuser app on >leaked +@all\n")
+    succeed(node, CHANGES[1], "ACL SETUSER app resetpass >new")
+    edit(node, old, new)
+    node = restart(space, node)
+    assert [call(node, f"AUTH {login}")[:2] for login in ("contractor old", "app leaked", "app new")] == ["WR", "WR", "OK"]
+    assert re.search(r"user app .*(&\*|-flushall)", call(node, "ACL LIST")[0])
 
 
 def test_a_later_command_wins_over_an_edit_that_was_not_yet_loaded(space: Workspace) -> None:
@@ -308,15 +355,36 @@ def test_a_tool_may_change_and_rewrite_every_node(space: Workspace, state_dir: s
     succeed(replica, *CHANGES)
     assert (state(primary), replica.info("server")["settings_changed_locally"]) == (AS_IN_FILES, "maxmemory,acl-users")
     reply = call(replica, "CONFIG REWRITE")
-    assert reply.endswith("changes to: ACL users, maxmemory") if state_dir else reply == "OK"
+    assert reply.endswith("changes to: maxmemory, ACL users") if state_dir else reply == "OK"
     succeed(primary, *CHANGES, "CONFIG REWRITE")
     catch_up(primary, replica)
     succeed(replica, *CHANGES, "CONFIG REWRITE")
-    for node in (primary, replica):
-        assert FILES in conf_of(node).read_text() and "billing" not in conf_of(node).read_text()
+    assert FILES in conf_of(primary).read_text() and "billing" not in conf_of(primary).read_text()
     replica = restart(space, replica)
     switch(primary, replica)
     assert state(primary) == state(replica) == CHANGED
+
+
+@pytest.mark.parametrize("conf", [ON + CACHE, PLAIN + AOF], ids=["cache", "turned on later"])
+def test_acl_save_writes_the_users_that_no_data_file_keeps(space: Workspace, conf: str) -> None:
+    path = space.folder / "users.acl"
+    path.write_text("user contractor on >old +@all\n")
+    node = space.node("node", f"{conf}aclfile {path}\n")
+    succeed(node, *CHANGES, "CONFIG SET replicate-settings yes", "ACL SAVE", "CONFIG REWRITE")
+    assert state(restart(space, node)) == CHANGED
+
+
+def test_acl_load_on_the_primary_reaches_the_replicas(space: Workspace) -> None:
+    path = space.folder / "users.acl"
+    path.write_text("user contractor on >old +@all\nuser same on >old +@all\n")
+    primary, replica = pair(space, f"{ON}{AOF}aclfile {path}\n")
+    path.write_text("user billing on >secret +@all\nuser same on >old +@all\n")
+    succeed(primary, "ACL LOAD")
+    catch_up(primary, replica)
+    assert (state(replica)[0], entries(replica).keys()) == ({"billing", "default", "same"}, {"billing", "contractor"})
+    succeed(replica, "ACL SETUSER local on")
+    assert call(primary, "ACL DELUSER local") == 0
+    poll(lambda: "local" not in state(replica)[0], 30, "the replica has deleted its own user")
 
 
 def test_an_acl_file_is_not_saved_over_and_its_edits_win_when_it_is_loaded(space: Workspace, connect: Callable) -> None:
@@ -374,7 +442,7 @@ def test_no_command_locks_out_the_members(space: Workspace) -> None:
     for rules in ("off", "resetpass >new", "-@admin", "resetchannels"):
         assert re.match(r"ERR .* lock the sentinel at 127.0.0.1:\d+ out", call(primary, f"ACL SETUSER watcher {rules}"))
     assert "lock the sentinel" in call(primary, "ACL DELUSER watcher")
-    for limit in (["maxclients", 2], ["maxmemory-clients", 100], ["client-output-buffer-limit", "normal 1 0 0"]):
+    for limit in (["maxclients", 33], ["maxmemory-clients", 100], ["client-output-buffer-limit", "normal 1 0 0"]):
         assert "could lock the sentinels and replicas out" in call(primary, ["CONFIG", "SET", *limit])
     succeed(primary, "ACL SETUSER copier off", "ACL SETUSER default -keys")
     assert entries(primary) == {}

@@ -12,7 +12,6 @@
 #include "common/server/client_address.h"
 #include "common/server/connection.h"
 #include "node/engine/client_state.h"
-#include "node/engine/execution_unit.h"
 #include "node/engine/node.h"
 #include "node/settings/peer_access.h"
 
@@ -85,32 +84,33 @@ void set_replicated_user(Call& call) {
 }
 
 void delete_replicated_users(Call& call) {
-  SettingsControl::Subjects subjects = recorded_subjects(call);
+  const SettingsControl::Subjects subjects = recorded_subjects(call);
   const auto names = call.args.subspan(2);
   if (subjects.empty() || std::ranges::count(names, access::kDefaultUser) > 0) return server::acl_deluser_command(call);
   Result<> done = check_users_may_change(call);
   for (size_t i = 0; i < subjects.size() && done; ++i) done = check_peers(call, subjects[i].name, nullptr);
   if (!done) return call.reply.error(done.error().text);
-  SettingsControl& control = *call.node.settings();
-  std::erase_if(subjects, [&](const settings::Subject& subject) {
-    return call.server.users.find(subject.name) == nullptr && !control.machine().is_postponed(subject);
-  });
   int64_t removed = 0;
   for (const std::string_view name : names) removed += call.server.users.remove(name) ? 1 : 0;
-  // A primary that has been replaced may not know of a user that the group has.
-  if (subjects.empty() && control.obstacle().empty() && ExecutionUnit::confirm_primary(call.node))
-    call.reply_dependence = UINT64_MAX;
-  done = control.changed(call, subjects);
+  done = call.node.settings()->changed(call, subjects);  // even for an unknown user, which a replica may have
   done ? call.reply.integer(removed) : call.reply.error(done.error().text);
   server::drop_clients_of_removed(call.server, call.session);
 }
 
 void load_acl_file(Call& call) {
   const size_t reply_begin = call.reply.buffer().size();
+  const access::Users::Table before = call.server.users.table();
   server::acl_load_command(call);
   SettingsControl* control = call.node.settings();
   if (control == nullptr || std::string_view(call.reply.buffer()).substr(reply_begin).starts_with('-')) return;
-  control->users_reloaded(call);
+  // A user that is the same as before has kept its object.
+  access::Users::Table differing;
+  std::ranges::set_symmetric_difference(before, call.server.users.table(), std::inserter(differing, differing.end()));
+  SettingsControl::Subjects changed;
+  for (const auto& [name, user] : differing) {
+    if (control->machine().follows({settings::Kind::user, name})) changed.push_back({settings::Kind::user, name});
+  }
+  control->users_reloaded(call, changed);
   control->follow_users(call.session);
 }
 
@@ -176,13 +176,19 @@ Result<SettingsControl::Subjects> subjects_to_reset(const SettingsControl& contr
   return SettingsControl::Subjects(named.begin(), named.end());
 }
 
-Result<> check_reset(Call& call, SettingsControl& control, const settings::Subject& subject) {
-  if (subject.kind != settings::Kind::user || !control.machine().follows(subject)) return {};
-  const settings::Value rules = control.on_disk(subject);
+Result<> check_new_value(Call& call, const settings::Subject& subject, const settings::Value& rules) {
+  if (subject.kind != settings::Kind::user) return {};
   if (!rules) return check_peers(call, subject.name, nullptr);
   const auto user =
       call.server.users.new_user(subject.name, std::vector<std::string_view>(rules->begin(), rules->end()));
   return user ? check_peers(call, subject.name, &*user) : Result<>();
+}
+
+Result<> check_may_record(Call& call) {
+  if (call.node.is_replica()) return fail("READONLY Send this command to the primary");
+  const std::string_view reason = call.node.settings()->obstacle();
+  if (reason.empty()) return {};
+  return fail("TRYAGAIN This node cannot replicate a change, because {}", reason);
 }
 
 void settings_reset(Call& call) {
@@ -190,16 +196,29 @@ void settings_reset(Call& call) {
   if (control == nullptr) return call.reply.integer(0);
   const auto subjects = subjects_to_reset(*control, call.args.subspan(2));
   if (!subjects) return call.reply.error(subjects.error().text);
-  if (call.node.is_replica()) return call.reply.error("READONLY Send SETTINGS RESET to the primary");
-  if (const std::string_view reason = control->obstacle(); !reason.empty())
-    return call.reply.error(fmt::format("TRYAGAIN This node cannot replicate a reset, because {}", reason));
+  Result<> allowed = check_may_record(call);
   control->reread_files();
   for (const settings::Subject& subject : *subjects) {
-    if (const Result<> allowed = check_reset(call, *control, subject); !allowed)
-      return call.reply.error(allowed.error().text);
+    if (allowed && control->machine().follows(subject))
+      allowed = check_new_value(call, subject, control->on_disk(subject));
   }
+  if (!allowed) return call.reply.error(allowed.error().text);
   if (!subjects->empty()) control->reset(call, *subjects);
   call.reply.integer(static_cast<int64_t>(subjects->size()));
+  control->follow_users(call.session);
+}
+
+void settings_restore(Call& call) {
+  SettingsControl* control = call.node.settings();
+  if (control == nullptr) return call.reply.integer(0);
+  const settings::Table entries = control->restorable();
+  Result<> allowed = check_may_record(call);
+  for (const auto& [subject, entry] : entries) {
+    if (allowed) allowed = check_new_value(call, subject, entry.value);
+  }
+  if (!allowed) return call.reply.error(allowed.error().text);
+  if (!entries.empty()) control->restore(call, entries);
+  call.reply.integer(static_cast<int64_t>(entries.size()));
   control->follow_users(call.session);
 }
 
@@ -221,6 +240,12 @@ constexpr CommandRow kSettingsSubcommands[] = {
       .since = "7.4.0",
       .secrets = {.first = 3}},
      settings_reset},
+    {{.name = "restore",
+      .arity = 2,
+      .flags = kAdmin | kMayReplicate | kNoScript | kStale,
+      .group = "server",
+      .since = "7.4.0"},
+     settings_restore},
 };
 
 constexpr CommandRow kSettingsRows[] = {
@@ -238,6 +263,9 @@ settings|list
 settings|reset what=(OPTION | USER | ALL) [name...]
   Returns options or users to the config files on all nodes
   O(N), N the changes that are reset
+settings|restore
+  Applies the changes in the file that DATASET RESTORE has just loaded on this primary
+  O(N), N the changes in the file
 )";
 
 }  // namespace

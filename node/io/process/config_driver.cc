@@ -45,21 +45,24 @@ void ConfigDriver::attach(Node& node, StateWriter& state_writer) {
   });
 }
 
-// The dataset stores these subjects. If a rewrite saved them too, the next start would mistake that for an edit.
+// Returns whether a rewrite leaves this subject to the dataset.
 bool ConfigDriver::is_replicated(const std::string& subject) const {
   const SettingsControl* control = node_->settings();
-  if (control == nullptr || !options_.replicate_settings) return false;
+  if (control == nullptr) return false;
   const std::string user_prefix = config::user_key("");
-  if (!subject.starts_with(user_prefix)) return control->machine().follows({settings::Kind::option, subject});
-  return control->machine().follows({settings::Kind::user, subject.substr(user_prefix.size())});
+  if (!subject.starts_with(user_prefix)) return control->is_exempt_from_saving({settings::Kind::option, subject});
+  return control->is_exempt_from_saving({settings::Kind::user, subject.substr(user_prefix.size())});
 }
 
 // Returns the replicated subjects that were changed on this node alone.
 std::vector<std::string> ConfigDriver::local_changes() const {
-  if (node_->settings() == nullptr || !options_.replicate_settings) return {};
+  const SettingsControl* control = node_->settings();
+  if (control == nullptr) return {};
   std::set<std::string> names;
-  for (const settings::Subject& subject : node_->settings()->machine().local())
-    names.insert(subject.kind == settings::Kind::user ? std::string(kUsersSubject) : subject.name);
+  for (const settings::Subject& subject : control->machine().local()) {
+    if (control->is_exempt_from_saving(subject))
+      names.insert(subject.kind == settings::Kind::user ? std::string(kUsersSubject) : subject.name);
+  }
   return {names.begin(), names.end()};
 }
 

@@ -1,7 +1,9 @@
 #include "node/io/process/file_settings.h"
 
 #include <fmt/ranges.h>
+#include <sys/stat.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/text.h"
@@ -9,6 +11,19 @@
 #include "common/config/text_file.h"
 
 namespace holdfast::node {
+
+namespace {
+
+// Unlike the modification time, this one also moves when an older file is put back or a symbolic link is replaced.
+WallTime change_time(const std::string& path, WallTime now) {
+  constexpr Millis kKernelTick{20};  // File systems use a coarse clock.
+  struct stat file{}, link{};
+  if (::stat(path.c_str(), &file) != 0 || ::lstat(path.c_str(), &link) != 0) return now;
+  const auto time_of = [](const timespec& time) { return from_unix_ms(time.tv_sec * 1000 + time.tv_nsec / 1'000'000); };
+  return std::min(now, std::max(time_of(file.st_ctim), time_of(link.st_ctim)) + kKernelTick);
+}
+
+}  // namespace
 
 // Unlike CONFIG GET, the lines keep a percentage.
 settings::Value setting_value(const config::Option& option) {
@@ -25,15 +40,24 @@ settings::Value setting_value(const access::User* user) {
   return words;
 }
 
-void FileSettings::note_start() {
+void FileSettings::note_start(WallTime now) {
   read_config(options_.others.file);
   read_acl_file();
   loaded_ = on_disk_;
+  options_changed_at_ = changed_on_disk_at(settings::Kind::option, now);
+  users_changed_at_ = changed_on_disk_at(settings::Kind::user, now);
 }
 
-void FileSettings::note_acl_load() {
+void FileSettings::note_acl_load(WallTime now) {
   read_acl_file();
   loaded_.users = on_disk_.users;
+  users_changed_at_ = changed_on_disk_at(settings::Kind::user, now);
+}
+
+// Nothing shows when the environment was changed, or an included file deleted, so that may have been just now.
+WallTime FileSettings::changed_on_disk_at(settings::Kind kind, WallTime now) const {
+  if (kind == settings::Kind::user && !options_.aclfile.empty()) return change_time(options_.aclfile, now);
+  return has_includes_ || has_given_lines_ ? now : change_time(config_file_, now);
 }
 
 settings::Value FileSettings::loaded(const settings::Subject& subject) const {
@@ -67,7 +91,10 @@ void FileSettings::read_config(const std::string& text) {
       users[line.words[0]] = {line.words.begin() + 1, line.words.end()};
     } else if (option != nullptr && option->has(config::kGroupWide)) {
       options[option->name()].push_back({std::move(line.words), line.line});
+    } else {
+      continue;
     }
+    has_given_lines_ |= line.origin == config::Origin::given;
   }
   config_text_ = text;
   has_includes_ = list.has_includes;

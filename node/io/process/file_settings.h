@@ -11,6 +11,7 @@
 #include "common/access/users.h"
 #include "common/config/registry.h"
 #include "common/fs/file_system.h"
+#include "common/time/clock.h"
 #include "node/options/node_options.h"
 #include "node/settings/setting_table.h"
 
@@ -27,14 +28,18 @@ class FileSettings {
       : fs_(fs), registry_(registry), options_(options), users_(users), config_file_(std::move(config_file)) {}
 
   // Call these when the node has loaded all its files, or its ACL file again.
-  void note_start();
-  void note_acl_load();
+  void note_start(WallTime now);
+  void note_acl_load(WallTime now);
 
   settings::Value loaded(const settings::Subject& subject) const;
+  WallTime changed_at(settings::Kind kind) const {
+    return kind == settings::Kind::user ? users_changed_at_ : options_changed_at_;
+  }
   bool has_loaded_user(const std::string& name) const { return loaded_.users->contains(name); }
   void expire() { config_is_current_ = acl_is_current_ = false; }  // The next on_disk() reads the files again.
   // Files that would fail a restart count as they were when they were last valid.
   settings::Value on_disk(const settings::Subject& subject);
+  WallTime changed_on_disk_at(settings::Kind kind, WallTime now) const;
 
  private:
   using OptionLines = std::map<std::string, std::vector<config::Occurrence>>;
@@ -56,7 +61,9 @@ class FileSettings {
   Lines loaded_, on_disk_;
   // The texts from which on_disk_ was made, so that a command need not parse unchanged files.
   std::string config_text_, acl_text_;
+  WallTime options_changed_at_{}, users_changed_at_{};  // of loaded_
   bool has_includes_ = false;
+  bool has_given_lines_ = false;  // The environment or the command line sets a user or a group-wide option.
   bool config_is_current_ = true, acl_is_current_ = true;
 };
 

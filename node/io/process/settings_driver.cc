@@ -6,10 +6,11 @@
 #include "common/base/text.h"
 #include "common/handlers/permissions.h"
 #include "common/log/log.h"
+#include "common/server/connection.h"
 #include "node/engine/admission.h"
-#include "node/engine/execution_unit.h"
 #include "node/io/process/settings.h"
 #include "node/proxy/stream_record.h"
+#include "node/settings/peer_access.h"
 
 namespace holdfast::node {
 
@@ -20,8 +21,9 @@ constexpr char kAddsClasses = '+';
 
 settings::Subject user_subject(std::string_view name) { return {settings::Kind::user, std::string(name)}; }
 
-bool has_same_credentials(const access::User& a, const access::User& b) {
-  return a.on() == b.on() && a.nopass() == b.nopass() && a.passwords() == b.passwords();
+Result<> too_low(std::string_view minimum) {
+  return fail("with replicate-settings, a limit below {} could lock the sentinels and replicas out of all nodes",
+              minimum);
 }
 
 }  // namespace
@@ -32,32 +34,36 @@ SettingsDriver::SettingsDriver(Parts parts, std::string config_file)
       files_(parts.fs, parts.registry, parts.options, parts.users, std::move(config_file)) {}
 
 void SettingsDriver::start() {
-  files_.note_start();
-  started_at_ = users_loaded_at_ = node_.clock().wall_now();
+  files_.note_start(node_.clock().wall_now());
   machine_.set_enabled(parts_.options.replicate_settings);
   node_.set_settings(*this);
   parts_.users.expect_more([this] { return machine_.enabled() && (starting_ || node_.loading()); });
   parts_.acl_file.exempt({
       .from_loading = [this](std::string_view name) { return machine_.overrides(user_subject(name)); },
-      .from_saving = [this](std::string_view name) { return machine_.follows(user_subject(name)); },
+      .from_saving = [this](std::string_view name) { return is_exempt_from_saving(user_subject(name)); },
   });
   protect_connections();
 }
 
 // These limits also apply to sentinels and replicas, and a restart does not undo a replicated value.
 void SettingsDriver::protect_connections() {
-  static constexpr uint32_t kMinClients = 32;
+  static constexpr uint32_t kSpareClients = 32;
   static constexpr uint64_t kMinBufferBytes = 64 * 1024, kMinClientMemory = 1024 * 1024;
   const NodeOptions& options = parts_.options;
   const auto require = [&](const char* option, std::string minimum, std::function<bool()> suffices) {
     parts_.registry.on_change({option}, [&options, minimum, suffices]() -> Result<> {
       if (!options.replicate_settings || suffices()) return {};
-      return fail("with replicate-settings, a limit below {} could lock the sentinels and replicas out of all nodes",
-                  minimum);
+      return too_low(minimum);
     });
   };
   const auto is_enough = [](uint64_t bytes) { return bytes == 0 || bytes >= kMinBufferBytes; };
-  require("maxclients", std::to_string(kMinClients), [&options] { return options.maxclients >= kMinClients; });
+  parts_.registry.on_change({"maxclients"}, [this, &options, former = options.maxclients]() mutable -> Result<> {
+    const size_t needed = node_.server().connections().size() + kSpareClients;
+    if (options.replicate_settings && options.maxclients < std::min<size_t>(former, needed))
+      return too_low(std::to_string(needed));
+    former = options.maxclients;
+    return {};
+  });
   for (const char* option : {"maxmemory-clients", "maxmemory"}) {
     require(option, "1mb for all clients", [&options] {
       const uint64_t bytes = client_memory_limit(options);
@@ -102,7 +108,7 @@ void SettingsDriver::tick() {
   if (now - reviewed_at_ < kReviewPeriod || !obstacle().empty()) return;
   reviewed_at_ = now;
   reread_files();
-  send_now(machine_.review_files(node_.clock().wall_now()));
+  send_now(machine_.review_files());
 }
 
 void SettingsDriver::settle() {
@@ -122,6 +128,13 @@ settings::Subject SettingsDriver::subject_of_option(std::string_view name) const
   return {settings::Kind::option, option != nullptr ? option->name() : std::string(name)};
 }
 
+// Without persistence, only the files can keep a change for an operator. A sentinel's rewrite, which comes in a transaction,
+// may reach a returning node before it has caught up, and the next start would mistake its old values for an edit.
+bool SettingsDriver::is_exempt_from_saving(const settings::Subject& subject) const {
+  const bool persistent = parts_.options.appendonly || !parts_.options.save.empty();
+  return machine_.enabled() && machine_.overrides(subject) && (persistent || node_.in_transaction());
+}
+
 // A masteruser that only a command has created must be replicated, or a restart would lose it.
 bool SettingsDriver::is_group_wide(const settings::Subject& subject) const {
   if (subject.kind == settings::Kind::user) {
@@ -135,10 +148,6 @@ bool SettingsDriver::is_group_wide(const settings::Subject& subject) const {
 settings::Value SettingsDriver::running(const settings::Subject& subject) const {
   if (subject.kind == settings::Kind::user) return setting_value(parts_.users.find(subject.name).get());
   return setting_value(*parts_.registry.find(subject.name));
-}
-
-WallTime SettingsDriver::loaded_at(settings::Kind kind) const {
-  return kind == settings::Kind::user ? users_loaded_at_ : started_at_;
 }
 
 Result<> SettingsDriver::apply(const settings::Subject& subject, const settings::Value& value) {
@@ -160,9 +169,6 @@ Result<> SettingsDriver::apply_user(const std::string& name, const settings::Val
   auto user = users.new_user(name, std::vector<std::string_view>(value->begin(), value->end()));
   // The error is not passed on, because it may quote a password's hash.
   if (!user) return fail("this version does not accept one of its rules");
-  // A client that has logged in during the load may have used a password that was revoked long ago.
-  const auto present = users.find(name);
-  if (starting_ && present != nullptr && !has_same_credentials(*present, *user)) users.remove(name);
   users.put(*std::move(user));
   return {};
 }
@@ -171,7 +177,27 @@ void SettingsDriver::follow_users(server::Session& me) {
   if (changed_users_.empty()) return;
   server::drop_clients_of_removed(node_.server(), me);
   for (const std::string& name : std::exchange(changed_users_, {})) {
-    if (const auto user = parts_.users.find(name)) server::follow_changed_user(node_.server(), me, *user);
+    const auto user = parts_.users.find(name);
+    if (user == nullptr) continue;
+    server::follow_changed_user(node_.server(), me, *user);
+    drop_revoked_clients(*user, me);
+  }
+}
+
+// A node that was behind may have accepted a password that had been revoked. CLIENT KILL through a proxy reaches only the
+// primary, so a replica also disconnects the clients of a disabled user.
+void SettingsDriver::drop_revoked_clients(const access::User& user, const server::Session& me) {
+  const auto entry = machine_.table().find(user_subject(user.name()));
+  if (entry == machine_.table().end()) return;
+  // The limit keeps a time from a damaged file from overflowing.
+  const Millis age =
+      std::clamp<Millis>(node_.clock().wall_now() - entry->second.time, Millis(0), std::chrono::years(10));
+  const Instant changed_at = node_.clock().now() - age + Millis(1);
+  for (const auto& [id, connection] : node_.server().connections()) {
+    if (connection->user.get() != &user || connection == &me || settings::may_log_in(user, connection->password_tag))
+      continue;
+    const bool came_later = connection->created > changed_at;
+    if (came_later || (node_.is_replica() && !user.on())) connection->close_now();
   }
 }
 
@@ -235,12 +261,26 @@ Result<> SettingsDriver::replicate(Call& call, const Subjects& subjects) {
 
 void SettingsDriver::reset(Call& call, const Subjects& subjects) { send(call, machine_.reset(subjects)); }
 
-void SettingsDriver::users_reloaded(Call& call) {
-  files_.note_acl_load();
-  users_loaded_at_ = node_.clock().wall_now();
+settings::Table SettingsDriver::restorable() const {
+  settings::Table entries = restored_;
+  std::erase_if(entries,
+                [this](const auto& each) { return !machine_.follows(each.first) || machine_.overrides(each.first); });
+  return entries;
+}
+
+void SettingsDriver::restore(Call& call, const settings::Table& entries) {
+  restored_.clear();
+  reread_files();
+  send(call, machine_.restore(entries, node_.clock().wall_now()));
+}
+
+// The changes are recorded first, while the formerly loaded file still shows which of the removed users were declared.
+void SettingsDriver::users_reloaded(Call& call, const Subjects& changed) {
+  if (!changed.empty()) (void)replicate(call, changed);  // The file keeps a change that has to be postponed.
+  const WallTime now = node_.clock().wall_now();
+  files_.note_acl_load(now);
   machine_.users_reloaded();
-  if (!node_.is_replica() && !machine_.is_settled() && obstacle().empty())
-    send(call, machine_.settle(users_loaded_at_));
+  if (!node_.is_replica() && !machine_.is_settled() && obstacle().empty()) send(call, machine_.settle(now));
 }
 
 // --- Records.
@@ -357,8 +397,14 @@ void SettingsDriver::send_table() {
 }
 
 // A restore, or a load that has failed, must not bring back a revoked user.
-void SettingsDriver::load(const settings::Table& table, bool from_primary) {
-  if (!from_primary && !starting_) return;
+void SettingsDriver::load(const settings::Table& table, LoadKind kind) {
+  restored_ = kind == LoadKind::restore ? table : settings::Table();
+  if (const size_t count = restorable().size(); count > 0) {
+    log::warning(
+        "The restored file has changes of users and options that this group does not have ({} in all). If you are rebuilding a lost group, SETTINGS RESTORE applies them.",
+        count);
+  }
+  if (kind != LoadKind::full_sync && !starting_) return;
   reread_files();
   machine_.replace(table);
   follow_users();

@@ -36,16 +36,19 @@ class SettingsDriver final : public SettingsControl, private settings::SettingsH
   void reread_files() override { files_.expire(); }
   settings::Value on_disk(const settings::Subject& subject) override { return files_.on_disk(subject); }
   settings::Subject subject_of_option(std::string_view name) const override;
+  bool is_exempt_from_saving(const settings::Subject& subject) const override;
   Subjects recorded_by(const server::Session& session, std::string_view command,
                        std::span<const std::string_view> args) const override;
   std::string_view obstacle() const override;
   Result<> changed(Call& call, const Subjects& subjects) override;
   void reset(Call& call, const Subjects& subjects) override;
-  void users_reloaded(Call& call) override;
+  settings::Table restorable() const override;
+  void restore(Call& call, const settings::Table& entries) override;
+  void users_reloaded(Call& call, const Subjects& changed) override;
   void follow_users(server::Session& me) override;
   bool apply_record(Call& call) override;
   void replica_synced() override;
-  void load(const settings::Table& table, bool from_primary) override;
+  void load(const settings::Table& table, LoadKind kind) override;
 
  private:
   // --- SettingsHost.
@@ -53,7 +56,10 @@ class SettingsDriver final : public SettingsControl, private settings::SettingsH
   settings::Value running(const settings::Subject& subject) const override;
   Result<> apply(const settings::Subject& subject, const settings::Value& value) override;
   settings::Value loaded(const settings::Subject& subject) const override { return files_.loaded(subject); }
-  WallTime loaded_at(settings::Kind kind) const override;
+  WallTime changed_at(settings::Kind kind) const override { return files_.changed_at(kind); }
+  WallTime changed_on_disk_at(settings::Kind kind) const override {
+    return files_.changed_on_disk_at(kind, node_.clock().wall_now());
+  }
 
   void protect_connections();
   Result<> replicate(Call& call, const Subjects& subjects);
@@ -61,6 +67,7 @@ class SettingsDriver final : public SettingsControl, private settings::SettingsH
   Result<> take_record(Call& call, std::string_view body, bool whole_table);
   void take_event_classes(std::string_view body);
   void follow_users();
+  void drop_revoked_clients(const access::User& user, const server::Session& me);
   void settle();
   void send(const settings::Changes& changes);
   void send(Call& call, const settings::Changes& changes);
@@ -71,7 +78,7 @@ class SettingsDriver final : public SettingsControl, private settings::SettingsH
   Node& node_;
   FileSettings files_;
   settings::SettingsMachine machine_{*this};
-  WallTime started_at_{}, users_loaded_at_{};
+  settings::Table restored_;  // of the file that DATASET RESTORE has loaded last
   Instant reviewed_at_{};
   std::set<std::string> changed_users_;  // since their clients were last checked
   bool starting_ = true;

@@ -162,7 +162,7 @@ class Ledger:
         self._settings = ([f"round{number}"], str(1000 + number))
         for primary, tag in zip(self.deployment.primaries(), self.deployment.tags):
             key = f"{history.LIST}{tag}settings"
-            commands = [("ACL", "DELUSER", "nobody", *settings_of(primary)[0]), ("ACL", "SETUSER", f"round{number}", "on", ">secret"),
+            commands = [("ACL", "DELUSER", f"round{number}", *settings_of(primary)[0]), ("ACL", "SETUSER", f"round{number}", "on", ">secret"),
                         ("CONFIG", "SET", OPTION, 1000 + number), ("DEL", key), ("RPUSH", key, number)]
             poll(lambda: primary.pipeline(commands), 60, f"{primary} accepts the settings", 0.1)
             self.dataset[key] = (str(number),)

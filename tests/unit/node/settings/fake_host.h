@@ -16,8 +16,13 @@ inline Value value_in(const Values& values, const Subject& subject) {
   return found == values.end() ? Value() : found->second;
 }
 
+struct Disk {
+  Values files;
+  WallTime written_at{};
+};
+
 struct FakeHost final : SettingsHost {
-  FakeHost(const Values& files, WallTime now) : files(files), as_loaded(files), values(files), read_at(now) {}
+  explicit FakeHost(const Disk& disk) : disk(disk), as_loaded(disk), values(disk.files) {}
 
   bool is_group_wide(const Subject& subject) const override {
     return subject.name != "default" && subject.name != "port";
@@ -28,13 +33,14 @@ struct FakeHost final : SettingsHost {
     values[subject] = value;
     return {};
   }
-  Value loaded(const Subject& subject) const override { return value_in(as_loaded, subject); }
-  WallTime loaded_at(Kind) const override { return read_at; }
-  Value on_disk(const Subject& subject) override { return value_in(files, subject); }
+  Value loaded(const Subject& subject) const override { return value_in(as_loaded.files, subject); }
+  WallTime changed_at(Kind) const override { return as_loaded.written_at; }
+  Value on_disk(const Subject& subject) override { return value_in(disk.files, subject); }
+  WallTime changed_on_disk_at(Kind) const override { return disk.written_at; }
 
-  const Values& files;
-  Values as_loaded, values;
-  WallTime read_at;
+  const Disk& disk;
+  Disk as_loaded;
+  Values values;
 };
 
 }  // namespace holdfast::node::settings

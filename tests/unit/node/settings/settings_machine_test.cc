@@ -21,8 +21,8 @@ class Settings : public testing::Test {
     return machine_.record({&subject, 1}, "admin", from_unix_ms(200));
   }
 
-  Values files_{{kLimit, value_named("1gb")}};
-  FakeHost host_{files_, from_unix_ms(100)};
+  Disk disk_{{{kLimit, value_named("1gb")}}, from_unix_ms(100)};
+  FakeHost host_{disk_};
   SettingsMachine machine_{host_};
 };
 
@@ -30,31 +30,33 @@ TEST_F(Settings, ADeletedUserLeavesAnEntryOnlyIfTheFilesDeclareIt) {
   command(kAlice, value_named("on"));
   EXPECT_EQ(command(kAlice, {}), (Changes{{kAlice, std::nullopt}}));
   EXPECT_TRUE(machine_.table().empty());
-  files_[kAlice] = value_named("on");
+  disk_.files[kAlice] = value_named("on");
   EXPECT_EQ(command(kAlice, {}), Changes{change_to(kAlice, {}, value_named("on"))});
 }
 
-TEST_F(Settings, OnlyFilesThatWereLoadedAfterTheChangeCountAsEdited) {
+TEST_F(Settings, OnlyFilesThatWereWrittenAfterTheChangeCountAsEdited) {
   machine_.apply({change_to(kLimit, value_named("8gb"), value_named("2gb"))});
   EXPECT_TRUE(machine_.is_settled());
-  host_.read_at = from_unix_ms(300);
+  host_.as_loaded.written_at = from_unix_ms(300);
   machine_.users_reloaded();
   EXPECT_EQ(machine_.edited(), SettingsMachine::Subjects{kLimit});
   EXPECT_EQ(host_.running(kLimit), value_named("8gb"));
-  EXPECT_EQ(machine_.settle(from_unix_ms(400)), (Changes{{kLimit, std::nullopt}}));
+  EXPECT_EQ(machine_.settle(from_unix_ms(400)).at(0).entry->value, value_named("1gb"));
   EXPECT_EQ(host_.running(kLimit), value_named("1gb"));
+  EXPECT_TRUE(machine_.is_settled());
 }
 
-TEST_F(Settings, AChangeThatWasCopiedIntoTheFilesIsRemovedOnceTheyAreLoaded) {
+TEST_F(Settings, AChangeThatWasCopiedIntoTheFilesGetsANewBaseOnce) {
   command(kLimit, value_named("8gb"));
-  files_[kLimit] = value_named("8gb");
-  EXPECT_EQ(machine_.review_files(from_unix_ms(300)).size(), 1U);
+  disk_.files[kLimit] = value_named("8gb");
+  EXPECT_EQ(machine_.review_files().at(0).entry->base, digest_of(value_named("8gb")));
   EXPECT_EQ(machine_.table().at(kLimit).time, from_unix_ms(200));
-  EXPECT_TRUE(machine_.review_files(from_unix_ms(310)).empty());
-  host_.as_loaded = files_;
-  host_.read_at = from_unix_ms(400);
-  EXPECT_EQ(machine_.review_files(from_unix_ms(500)), (Changes{{kLimit, std::nullopt}}));
-  EXPECT_EQ(host_.running(kLimit), value_named("8gb"));
+  EXPECT_TRUE(machine_.review_files().empty());
+}
+
+TEST_F(Settings, AUserThatAFormerPrimaryHadInItsFilesIsMarkedAsDeleted) {
+  machine_.apply({change_to(kAlice, value_named("on"), value_named("on"))});
+  EXPECT_EQ(command(kAlice, {}), Changes{change_to(kAlice, {})});
 }
 
 TEST_F(Settings, APostponedChangeSurvivesALoadAndIsRecordedLater) {
@@ -85,7 +87,7 @@ TEST_F(Settings, AnEntryThatCannotBeAppliedIsStoredAndReported) {
 TEST_F(Settings, LocalSubjectsAreIgnoredAndCounted) {
   const Subject port{Kind::option, "port"}, administrator{Kind::user, "default"};
   machine_.apply({change_to(port, value_named("1")), change_to(administrator, value_named("nopass"))});
-  EXPECT_EQ(host_.values, files_);
+  EXPECT_EQ(host_.values, disk_.files);
   EXPECT_EQ(machine_.ignored_count(), 2U);
 }
 
@@ -109,6 +111,19 @@ TEST_F(Settings, AFullTableHasRoomOnlyForEntriesThatDoNotGrow) {
   EXPECT_TRUE(machine_.has_room_for(kAlice, value_named(std::string(SettingsMachine::kMaxTableBytes, 'y'))));
   command(kAlice, {});
   EXPECT_TRUE(machine_.has_room_for({Kind::user, "bob"}, value_named("on")));
+}
+
+TEST(SettingTable, AnEditReplacesOnlyTheCredentialsOrThePermissionsThatItChanges) {
+  using Words = std::vector<std::string>;
+  const Words declared{"on", "#old", "~*", "+@all"};
+  const Entry changed = *change_to(kAlice, Words{"on", "#new", "~app:*", "+@all"}, declared).entry;
+  const Words restricted{"on", "#old", "~*", "+get"}, rotated{"on", "#newer", "~*", "+@all"};
+  EXPECT_EQ(with_edits(changed, restricted), (Words{"on", "#new", "~*", "+get"}));
+  EXPECT_EQ(with_edits(changed, rotated), (Words{"on", "#newer", "~app:*", "+@all"}));
+  EXPECT_EQ(with_edits(changed, {}), Value());
+  const Entry deleted = *change_to(kAlice, {}, declared).entry;
+  EXPECT_EQ(with_edits(deleted, restricted), Value());
+  EXPECT_EQ(with_edits(deleted, rotated), rotated);
 }
 
 TEST(SettingTable, ChangesAreReadBackAndEveryTruncationWithinOneIsRefused) {

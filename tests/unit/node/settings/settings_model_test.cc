@@ -1,4 +1,5 @@
-// Runs three machines under random commands, edits, restarts, partitions and failovers. All nodes have the same files.
+// Runs three machines under random commands, restarts, partitions and failovers. The files come from a template, which is
+// edited at any time, and reaches one host after the other.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -17,60 +18,69 @@ const std::array<Subject, 3> kModelSubjects{
 class ModelGroup {
  public:
   explicit ModelGroup(uint64_t seed) : random_(seed) {
-    files_[kModelSubjects[0]] = fresh_value();
-    files_[kModelSubjects[1]] = fresh_value();
-    for (size_t i = 0; i < nodes_.size(); ++i) start(i, {});
+    template_[kModelSubjects[0]] = fresh_value(Kind::option);
+    template_[kModelSubjects[1]] = fresh_value(Kind::user);
+    for (size_t i = 0; i < nodes_.size(); ++i) {
+      disks_[i] = {template_, now()};
+      start(i, {});
+    }
   }
 
   void act() {
     const Subject& subject = kModelSubjects[random_.below(kModelSubjects.size())];
     const size_t node = random_.below(nodes_.size());
-    switch (random_.below(9)) {
+    switch (random_.below(12)) {
       case 0:
       case 1:
         return command(subject, random_value(subject));
       case 2:
-        return edit(subject, random_.chance(0.4) ? primary().host.running(subject) : random_value(subject));
+        return edit_template(subject, random_.chance(0.6) ? primary().host.running(subject) : random_value(subject));
       case 3:
-        return random_.chance(0.3) ? reset(subject) : void();
       case 4:
       case 5:
-        return restart(node);
+        return write_files(node);
       case 6:
-        return promote(node);
+        return random_.chance(0.3) ? reset(subject) : void();
       case 7:
+      case 8:
+        return restart(node);
+      case 9:
+        return promote(node);
+      case 10:
         return sync(node);
       default:
         nodes_[node]->connected = node == primary_;
-        nodes_[node]->was_isolated |= node != primary_;
     }
   }
 
-  // Until the files are edited, a change holds on every node that has heard of it.
+  // Until other values are written to the files, a change holds on every node that has heard of it.
   void check_commands_hold() const {
     for (const auto& [subject, last] : commands_) {
       for (const auto& node : nodes_) {
-        // If the files say the same, the entry may have come and gone while a node was isolated. Its restart is still due.
-        const bool awaits_restart =
-            node->was_isolated && !node->machine.table().contains(subject) && value_in(files_, subject) == last.value;
-        if (node->connected && !last.edited_since && !awaits_restart) {
+        if (node->connected && !last.contradicted) {
           ASSERT_EQ(node->host.running(subject), last.value) << subject.name;
         }
       }
     }
   }
 
-  void check_last_action_wins_after_a_rolling_restart() {
+  void check_last_action_wins_after_a_rolling_update() {
     const size_t first = random_.below(nodes_.size());
-    for (size_t i = 0; i < nodes_.size(); ++i) restart((first + i) % nodes_.size());
+    for (size_t i = 0; i < nodes_.size(); ++i) {
+      write_files((first + i) % nodes_.size());
+      restart((first + i) % nodes_.size());
+    }
     for (const Subject& subject : kModelSubjects) {
-      const Value found = primary().host.running(subject), in_files = value_in(files_, subject);
+      const Value found = primary().host.running(subject), in_files = value_in(template_, subject);
       for (const auto& node : nodes_) ASSERT_EQ(node->host.running(subject), found) << subject.name;
       const auto last = commands_.find(subject);
-      if (last == commands_.end() || last->second.files_then != in_files) {
-        ASSERT_EQ(found, in_files) << subject.name;
-      } else if (!last->second.edited_since || found != in_files) {
-        // An edit that was undone counts only if a primary has loaded it in between.
+      if (last == commands_.end() || (last->second.edited && in_files != last->second.files_then)) {
+        // Only a value that equals an earlier one can go unnoticed, if no primary has seen the one in between.
+        if (last == commands_.end() || in_files) {
+          ASSERT_EQ(found, in_files) << subject.name;
+        }
+      }
+      if (last != commands_.end() && (!last->second.contradicted || found != in_files)) {
         ASSERT_EQ(found, last->second.value) << subject.name;
       }
     }
@@ -78,20 +88,25 @@ class ModelGroup {
 
  private:
   struct ModelNode {
-    ModelNode(const Values& files, WallTime now) : host(files, now) { machine.set_enabled(true); }
+    explicit ModelNode(const Disk& disk) : host(disk) { machine.set_enabled(true); }
     FakeHost host;
     SettingsMachine machine{host};
-    bool connected = true, was_isolated = false;
+    bool connected = true;
   };
   struct LastCommand {
     Value value, files_then;
-    bool edited_since = false;
+    bool edited = false;        // in the template
+    bool was_in_files = false;  // on some host
+    bool contradicted = false;  // by the files that were written to a host afterwards
   };
 
   WallTime now() { return from_unix_ms(++clock_); }
-  Value fresh_value() { return value_named(std::to_string(++clock_)); }
+  Value fresh_value(Kind kind) {
+    const std::string number = std::to_string(++clock_);
+    return kind == Kind::option ? value_named(number) : Value({"#" + number, "~" + number});
+  }
   Value random_value(const Subject& subject) {
-    return subject.kind == Kind::user && random_.chance(0.4) ? Value() : fresh_value();
+    return subject.kind == Kind::user && random_.chance(0.4) ? Value() : fresh_value(subject.kind);
   }
   ModelNode& primary() { return *nodes_[primary_]; }
 
@@ -102,33 +117,40 @@ class ModelGroup {
   }
   void look_after_table() {
     send(primary().machine.settle(now()));
-    send(primary().machine.review_files(now()));
+    send(primary().machine.review_files());
   }
 
   void command(const Subject& subject, const Value& value) {
     primary().host.values[subject] = value;
-    send(primary().machine.record({&subject, 1}, "default", now()));
-    commands_[subject] = {value, value_in(files_, subject)};
+    const Changes changes = primary().machine.record({&subject, 1}, "default", now());
+    send(changes);
+    commands_[subject] = {value, value_in(disks_[primary_].files, subject)};
+    // A user that this primary has never seen in any files leaves no mark, so other hosts follow theirs.
+    if (!changes.front().entry) commands_.erase(subject);
   }
   void reset(const Subject& subject) {
     send(primary().machine.reset({&subject, 1}));
     commands_.erase(subject);
   }
-  void edit(const Subject& subject, const Value& value) {
-    if (std::exchange(files_[subject], value) == value) return;
-    if (const auto last = commands_.find(subject); last != commands_.end()) {
-      // Copying the command's value into the files changes nothing, and the next edit starts from there.
-      if (value == last->second.value) {
-        last->second.files_then = value;
-      } else {
-        last->second.edited_since = true;
-      }
+  void edit_template(const Subject& subject, const Value& value) {
+    if (std::exchange(template_[subject], value) == value) return;
+    if (const auto last = commands_.find(subject); last != commands_.end()) last->second.edited = true;
+  }
+  void write_files(size_t node) {
+    for (auto& [subject, last] : commands_) {
+      last.was_in_files |= is_in_files(subject, last);
+      const Value written = value_in(template_, subject);
+      last.contradicted |= written != last.value && (last.edited || written != last.files_then || last.was_in_files);
     }
+    disks_[node] = {template_, now()};
     look_after_table();
+  }
+  bool is_in_files(const Subject& subject, const LastCommand& last) const {
+    return std::ranges::any_of(disks_, [&](const Disk& disk) { return value_in(disk.files, subject) == last.value; });
   }
 
   void start(size_t node, const std::string& saved) {
-    nodes_[node] = std::make_unique<ModelNode>(files_, now());
+    nodes_[node] = std::make_unique<ModelNode>(disks_[node]);
     nodes_[node]->machine.replace(parse_table(saved).value());
   }
   // A primary either hands over first, or returns as the primary. A replica may lose its data.
@@ -151,7 +173,8 @@ class ModelGroup {
 
   SeededRandom random_;
   int64_t clock_ = 0;
-  Values files_;
+  Values template_;
+  std::array<Disk, 3> disks_;
   std::array<std::unique_ptr<ModelNode>, 3> nodes_;
   size_t primary_ = 0;
   std::map<Subject, LastCommand> commands_;
@@ -166,7 +189,7 @@ TEST(SettingsModel, TheLastActionWinsAndNoChangeIsUndoneWithoutAnEdit) {
       group.act();
       ASSERT_NO_FATAL_FAILURE(group.check_commands_hold());
     }
-    ASSERT_NO_FATAL_FAILURE(group.check_last_action_wins_after_a_rolling_restart());
+    ASSERT_NO_FATAL_FAILURE(group.check_last_action_wins_after_a_rolling_update());
   }
 }
 
