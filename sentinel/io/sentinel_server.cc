@@ -402,6 +402,9 @@ void SentinelServer::complete(MonitoredPrimaryFacts& group) const {
     if (proxy.group == group.name) group.proxies.push_back({proxy.host, proxy.since_unix_ms});
   }
   std::ranges::sort(group.proxies);
+  // A proxy has two connections to a sentinel that it knows both by its name and by its address.
+  const auto repeated = std::ranges::unique(group.proxies, {}, &ConnectedProxy::host);
+  group.proxies.erase(repeated.begin(), repeated.end());
   group.changes = shared_history_.log().of(group.name);
 }
 

@@ -68,5 +68,6 @@ def test_the_install_guide_ends_with_a_crash_that_a_plain_client_does_not_notice
             primary.run(recommended.KILL_NODE)
             poll(lambda: primary.run("systemctl show -P NRestarts holdfast-node@6379") == "1\n", 60, "systemd restarts the node", 0.2)
             recommended.wait_complete(members)
+        assert re.search(r"(?m)^Proxies: [\d.]+$", application.run("holdfast status --wait"))
         for machine in machines:
             assert machine.run("systemctl list-units --no-legend --failed 'holdfast-*'") == ""
