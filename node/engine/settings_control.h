@@ -27,6 +27,8 @@ class SettingsControl {
 
   // Returns whether CONFIG REWRITE and ACL SAVE must leave the lines of this subject alone.
   virtual bool is_exempt_from_saving(const settings::Subject& subject) const = 0;
+  // Fails if an operator who has saved the files would lose a change of this kind at the next restart.
+  virtual Result<> check_saved(settings::Kind kind) = 0;
 
   // --- Commands.
   // Returns the subjects that a primary would record for this request. `command` is its full name, such as "config|set".

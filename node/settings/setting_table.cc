@@ -63,13 +63,25 @@ std::optional<Change> parse_change(std::string_view fields) {
 
 constexpr size_t kDigestDigits = 16;
 
-// A user's rules begin with its flags and password hashes.
-std::array<std::vector<std::string>, 2> parts_of_value(const std::vector<std::string>& words) {
-  const auto permissions = std::ranges::find_if_not(words, [](const std::string& word) {
-    return word.starts_with('#') || word == "on" || word == "off" || word == "nopass" || word == "sanitize-payload" ||
-           word == "skip-sanitize-payload";
-  });
-  return {{{words.begin(), permissions}, {permissions, words.end()}}};
+// A user's rules are in this order. An option has only the last part.
+enum Part : uint8_t { kUserFlags, kUserPasswords, kOtherWords, kPartCount };
+using ValueParts = std::array<std::vector<std::string>, kPartCount>;
+
+ValueParts parts_of_value(const std::vector<std::string>& words) {
+  ValueParts parts;
+  for (const std::string& word : words) {
+    Part part = kOtherWords;
+    if (words.size() > 1 && (word == "on" || word == "off")) part = kUserFlags;
+    if (word.starts_with('#') || word == "nopass" || word == "sanitize-payload" || word == "skip-sanitize-payload")
+      part = kUserPasswords;
+    parts[part].push_back(word);
+  }
+  return parts;
+}
+
+bool has_parts(const std::string& base) { return base.size() == kPartCount * kDigestDigits; }
+std::string part_of_base(const std::string& base, size_t part) {
+  return base.substr(part * kDigestDigits, kDigestDigits);
 }
 
 std::string digest_of_part(const std::vector<std::string>& words) {
@@ -81,21 +93,35 @@ std::string digest_of_part(const std::vector<std::string>& words) {
 }  // namespace
 
 std::string digest_of(const Value& value) {
-  if (!value) return {};
-  const auto [credentials, rest] = parts_of_value(*value);
-  return digest_of_part(credentials) + digest_of_part(rest);
+  std::string digest;
+  if (!value) return digest;
+  for (const auto& words : parts_of_value(*value)) digest += digest_of_part(words);
+  return digest;
 }
 
 Value with_edits(const Entry& entry, const Value& edited) {
-  if (!edited || edited->size() == 1 || entry.base.size() != 2 * kDigestDigits) return edited;
-  auto [credentials, rest] = parts_of_value(*edited);
-  const bool same_credentials = entry.base.starts_with(digest_of_part(credentials));
-  if (!entry.value) return same_credentials ? Value() : edited;
-  auto changed = parts_of_value(*entry.value);
-  if (same_credentials) credentials = std::move(changed[0]);
-  if (entry.base.ends_with(digest_of_part(rest))) rest = std::move(changed[1]);
-  credentials.insert(credentials.end(), rest.begin(), rest.end());
-  return credentials;
+  const std::string digest = digest_of(edited);
+  if (digest == entry.base) return entry.value;
+  if (!edited || !has_parts(entry.base)) return edited;
+  const auto is_edited = [&](size_t part) { return part_of_base(digest, part) != part_of_base(entry.base, part); };
+  if (!entry.value) return is_edited(kUserPasswords) ? edited : Value();
+  const ValueParts from_files = parts_of_value(*edited), from_entry = parts_of_value(*entry.value);
+  std::vector<std::string> words;
+  for (size_t part = 0; part < kPartCount; ++part) {
+    const auto& chosen = is_edited(part) ? from_files[part] : from_entry[part];
+    words.insert(words.end(), chosen.begin(), chosen.end());
+  }
+  return words;
+}
+
+std::string base_after(const Entry& before, const Value& value, const Value& on_disk) {
+  const std::string digest = digest_of(on_disk);
+  if (!before.value || !value || value == before.value || !on_disk || !has_parts(before.base)) return digest;
+  const ValueParts former = parts_of_value(*before.value), present = parts_of_value(*value);
+  std::string base;
+  for (size_t part = 0; part < kPartCount; ++part)
+    base += part_of_base(former[part] == present[part] ? before.base : digest, part);
+  return base;
 }
 
 std::string encode(std::span<const Change> changes) {

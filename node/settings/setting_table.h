@@ -45,11 +45,13 @@ struct Change {
 using Changes = std::vector<Change>;
 using Table = std::map<Subject, Entry>;
 
-// A user's credentials and its permissions have a digest each, so that an edit of one leaves the other alone.
+// A user's flags, its passwords and its permissions have a digest each, so that a change of one leaves the others alone.
 std::string digest_of(const Value& value);
-// Returns the entry's value with those parts of `edited` that differ from its base. Only new credentials bring back a
+// Returns the entry's value with those parts of `edited` that differ from its base. Only other passwords bring back a
 // deleted user.
 Value with_edits(const Entry& entry, const Value& edited);
+// Returns the base after a command has changed `before` to `value`. Only the parts that it has changed are taken from `on_disk`.
+std::string base_after(const Entry& before, const Value& value, const Value& on_disk);
 
 std::string encode(std::span<const Change> changes);
 std::string encode(const Table& table);

@@ -45,6 +45,12 @@ size_t SettingsMachine::ignored_count() const {
   return static_cast<size_t>(std::ranges::count_if(table_, [this](const auto& each) { return !follows(each.first); }));
 }
 
+bool SettingsMachine::differs_from_disk(Kind kind) {
+  return std::ranges::any_of(table_, [&](const auto& each) {
+    return each.first.kind == kind && follows(each.first) && host_.on_disk(each.first) != each.second.value;
+  });
+}
+
 bool SettingsMachine::has_room_for(const Subject& subject, const Value& value) const {
   const auto found = table_.find(subject);
   Entry entry = found == table_.end() ? Entry() : found->second;
@@ -56,16 +62,22 @@ bool SettingsMachine::has_room_for(const Subject& subject, const Value& value) c
 
 // --- On a primary.
 
-// The base is taken from the disk, so that a command also wins over an earlier edit that no node has loaded yet.
+// The base is taken from the disk, so that a command also wins over an earlier edit that no node has loaded yet. If that edit
+// concerns another part of a user, the former time is kept, and it still applies when it is loaded.
 Change SettingsMachine::change_of(const Subject& subject, std::string_view author, WallTime now) {
   Value value = host_.running(subject);
-  const Value on_disk = host_.on_disk(subject);
-  // Short-lived users must leave nothing behind. A base shows that a former primary's files declare the user.
-  const auto former = table_.find(subject);
-  const bool was_declared =
-      former != table_.end() && (!former->second.base.empty() || former->second.author == kFilesAuthor);
-  if (!value && !on_disk && !host_.loaded(subject) && !was_declared) return {subject, std::nullopt};
-  return {subject, Entry{std::move(value), now, std::string(author), digest_of(on_disk), now}};
+  const Value on_disk = host_.on_disk(subject), loaded = host_.loaded(subject);
+  const auto found = table_.find(subject);
+  // Short-lived users must leave nothing behind. An entry may show that another node's files declare the user.
+  const bool was_declared = found != table_.end() && (!found->second.base.empty() || !found->second.value);
+  if (!value && !on_disk && !loaded && !was_declared) return {subject, std::nullopt};
+  const Entry before =
+      found != table_.end()
+          ? found->second
+          : Entry{.value = loaded, .base = digest_of(loaded), .based_at = host_.changed_at(subject.kind)};
+  std::string base = base_after(before, value, on_disk);
+  const WallTime based_at = base == digest_of(on_disk) ? now : before.based_at;
+  return {subject, Entry{std::move(value), now, std::string(author), std::move(base), based_at}};
 }
 
 Changes SettingsMachine::record(std::span<const Subject> subjects, std::string_view author, WallTime now) {
@@ -73,7 +85,7 @@ Changes SettingsMachine::record(std::span<const Subject> subjects, std::string_v
   for (const Subject& subject : subjects) {
     postponed_.erase(subject);
     store(changes.emplace_back(change_of(subject, author, now)));
-    // This node's own clock may have been set back since it loaded its files.
+    // This node's files count as edited only once it loads them again.
     for (Subjects* notes : {&edited_, &not_applied_, &local_}) notes->erase(subject);
   }
   return changes;
@@ -83,6 +95,13 @@ void SettingsMachine::postpone(std::span<const Subject> subjects, std::string_vi
   for (const Subject& subject : subjects) {
     postponed_[subject] = author;
     local_.insert(subject);
+  }
+}
+
+void SettingsMachine::postpone_edits() {
+  for (const Subject& subject : std::exchange(edited_, {})) {
+    if (host_.apply(subject, with_edits(table_.at(subject), host_.loaded(subject))))
+      postpone({&subject, 1}, kFilesAuthor);
   }
 }
 

@@ -51,6 +51,7 @@ class SettingsMachine {
   Changes record(std::span<const Subject> subjects, std::string_view author, WallTime now);
   // Notes such a change while the primary cannot accept writes. settle() records it.
   void postpone(std::span<const Subject> subjects, std::string_view author);
+  void postpone_edits();  // applies them on this node in the meantime
   Changes reset(std::span<const Subject> subjects);
   Changes restore(const Table& entries, WallTime now);  // records entries of a backup
   bool is_settled() const { return postponed_.empty() && edited_.empty(); }
@@ -71,6 +72,8 @@ class SettingsMachine {
   size_t ignored_count() const;  // of the entries that this node does not follow
   const Subjects& edited() const { return edited_; }
   const Subjects& not_applied() const { return not_applied_; }
+  // Returns whether a restart without the table would change a subject of this kind.
+  bool differs_from_disk(Kind kind);
   // The subjects whose running value is neither in the table nor in the files.
   const Subjects& local() const { return local_; }
   bool is_postponed(const Subject& subject) const { return postponed_.contains(subject); }

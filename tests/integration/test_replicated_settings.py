@@ -260,8 +260,8 @@ def test_a_replica_ends_the_logins_that_were_revoked_before_it_knew(space: Works
 
 
 def test_a_rebuilt_group_takes_the_changes_from_its_backup_when_asked(space: Workspace) -> None:
-    lost = space.node("lost", ON + AOF + FILES)
-    succeed(lost, *CHANGES, "CONFIG SET timeout 100", "SAVE")
+    lost = space.node("lost", ON + AOF + FILES + "user removed on >old +@all\n")
+    succeed(lost, *CHANGES, "ACL SETUSER removed -keys", "CONFIG SET timeout 100", "SAVE")
     primary, replica = pair(space)
     (lost.folder / "dump.rdb").rename(primary.folder / "backup.rdb")
     succeed(primary, "CONFIG SET timeout 200", "DATASET RESTORE backup.rdb")
@@ -354,24 +354,56 @@ def test_a_tool_may_change_and_rewrite_every_node(space: Workspace, state_dir: s
     primary, replica = pair(space, ON + AOF + FILES + state_dir)
     succeed(replica, *CHANGES)
     assert (state(primary), replica.info("server")["settings_changed_locally"]) == (AS_IN_FILES, "maxmemory,acl-users")
-    reply = call(replica, "CONFIG REWRITE")
-    assert reply.endswith("changes to: maxmemory, ACL users") if state_dir else reply == "OK"
+    succeed(replica, "CONFIG REWRITE")
+    replica.wait_log("options that were changed on this node alone are not saved")
     succeed(primary, *CHANGES, "CONFIG REWRITE")
     catch_up(primary, replica)
     succeed(replica, *CHANGES, "CONFIG REWRITE")
-    assert FILES in conf_of(primary).read_text() and "billing" not in conf_of(primary).read_text()
+    for node in (primary, replica):
+        assert FILES in conf_of(node).read_text() and "billing" not in conf_of(node).read_text()
     replica = restart(space, replica)
     switch(primary, replica)
     assert state(primary) == state(replica) == CHANGED
 
 
-@pytest.mark.parametrize("conf", [ON + CACHE, PLAIN + AOF], ids=["cache", "turned on later"])
-def test_acl_save_writes_the_users_that_no_data_file_keeps(space: Workspace, conf: str) -> None:
+@pytest.mark.parametrize("case, error", [("cache", "which this node does not save"), ("promoted", "on this node alone")])
+def test_saving_fails_if_nothing_keeps_a_change(space: Workspace, case: str, error: str) -> None:
     path = space.folder / "users.acl"
     path.write_text("user contractor on >old +@all\n")
-    node = space.node("node", f"{conf}aclfile {path}\n")
-    succeed(node, *CHANGES, "CONFIG SET replicate-settings yes", "ACL SAVE", "CONFIG REWRITE")
-    assert state(restart(space, node)) == CHANGED
+    primary, replica = pair(space, f"{ON}{CACHE if case == 'cache' else AOF}aclfile {path}\n")
+    succeed(primary if case == "cache" else replica, "ACL SAVE", "CONFIG REWRITE", *CHANGES)
+    switch(primary, replica)
+    assert error in call(replica, "ACL SAVE") and error in call(replica, "CONFIG REWRITE")
+
+
+def test_turning_the_option_on_replicates_the_earlier_changes(space: Workspace) -> None:
+    primary = space.node("primary", PLAIN + AOF + FILES)
+    succeed(primary, *CHANGES, "CONFIG SET replicate-settings yes", "CONFIG REWRITE")
+    assert entries(primary).keys() == {"billing", "contractor", "maxmemory"}
+    assert state(restart(space, primary)) == CHANGED
+
+
+def test_acl_load_revokes_a_changed_user_while_writes_are_refused(space: Workspace) -> None:
+    path = space.folder / "users.acl"
+    path.write_text("user contractor on >old +@all\n")
+    primary, replica = pair(space, f"{ON}{AOF}aclfile {path}\n")
+    succeed(primary, "ACL SETUSER contractor -keys", "CONFIG SET min-replicas-to-write 2")
+    path.write_text("")
+    succeed(primary, "ACL LOAD")
+    assert state(primary)[0] == {"default"}
+    succeed(primary, "CONFIG SET min-replicas-to-write 0")
+    poll(lambda: state(replica)[0] == {"default"}, 30, "the replica has deleted the user")
+
+
+def test_acl_load_does_not_lock_a_sentinel_out_of_the_replicas(space: Workspace) -> None:
+    path = space.folder / "users.acl"
+    path.write_text("user watcher on >old &* +@all\n")
+    group = Group(space, replicas=1, sentinels=1, node_conf=f"{ON}{CACHE}aclfile {path}\n",
+                  extra="sentinel auth-user myprimary watcher\nsentinel auth-pass myprimary old\n")
+    path.write_text("user billing on >secret +@all\n")
+    succeed(group.primary, "ACL LOAD")
+    catch_up(*group.nodes)
+    assert state(group.nodes[1])[0] == {"billing", "default", "watcher"}
 
 
 def test_acl_load_on_the_primary_reaches_the_replicas(space: Workspace) -> None:
@@ -527,11 +559,11 @@ def test_without_the_option_nothing_is_recorded_or_accepted(space: Workspace) ->
     assert state(replica) == AS_IN_FILES
     assert not any(re.search(b"\0HF|holdfast-settings", path.read_bytes()) for path in primary.folder.rglob("*.[ar][od][fb]"))
 
-    succeed(primary, "CONFIG SET replicate-settings yes", CHANGES[0], CHANGES[2])
+    succeed(primary, "CONFIG SET replicate-settings yes")
     catch_up(primary, replica)
-    assert (state(replica), replica.info("server")["settings_ignored"]) == (AS_IN_FILES, 2)
+    assert (state(replica), replica.info("server")["settings_ignored"]) == (AS_IN_FILES, 3)
     succeed(replica, "CONFIG SET replicate-settings yes")
-    assert state(replica) == ({"billing", "contractor", "default"}, 64 << 20)
+    assert state(replica) == CHANGED
 
 
 @pytest.mark.parametrize("peer", ["debian", "redis=8.8.0", "valkey=9.1.0"])

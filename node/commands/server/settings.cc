@@ -97,7 +97,27 @@ void delete_replicated_users(Call& call) {
   server::drop_clients_of_removed(call.server, call.session);
 }
 
+void save_acl_file(Call& call) {
+  SettingsControl* control = call.node.settings();
+  const bool has_file = call.server.acl_file() != nullptr && call.server.acl_file()->configured();
+  const Result<> saved = control != nullptr && has_file ? control->check_saved(settings::Kind::user) : Result<>();
+  saved ? server::acl_save_command(call) : call.reply.error(saved.error().text);
+}
+
+// Returns the users with which sentinels and replicas are logged in.
+std::set<std::string> users_of_peers(Call& call) {
+  std::set<std::string> names;
+  for (const auto& [id, connection] : call.server.connections()) {
+    const bool peer = connection->type == server::ClientType::replica || is_sentinel(*connection);
+    if (peer && connection->user != nullptr && !check_peers(call, connection->user->name(), nullptr))
+      names.insert(connection->user->name());
+  }
+  return names;
+}
+
+// The users of sentinels and replicas change on this node alone, so that a wrong file does not lock them out of all nodes.
 void load_acl_file(Call& call) {
+  const std::set<std::string> local_users = users_of_peers(call);
   const size_t reply_begin = call.reply.buffer().size();
   const access::Users::Table before = call.server.users.table();
   server::acl_load_command(call);
@@ -108,7 +128,8 @@ void load_acl_file(Call& call) {
   std::ranges::set_symmetric_difference(before, call.server.users.table(), std::inserter(differing, differing.end()));
   SettingsControl::Subjects changed;
   for (const auto& [name, user] : differing) {
-    if (control->machine().follows({settings::Kind::user, name})) changed.push_back({settings::Kind::user, name});
+    if (!local_users.contains(name) && control->machine().follows({settings::Kind::user, name}))
+      changed.push_back({settings::Kind::user, name});
   }
   control->users_reloaded(call, changed);
   control->follow_users(call.session);
@@ -278,6 +299,7 @@ void add_settings_commands(CommandTable& table) {
   replace("setuser", set_replicated_user);
   replace("deluser", delete_replicated_users);
   replace("load", load_acl_file);
+  replace("save", save_acl_file);
 }
 
 }  // namespace holdfast::node

@@ -14,8 +14,6 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr std::string_view kUsersSubject = "ACL users";
-
 // Returns the subjects whose edits have only undone our own rewrites, as when an unchanged template is put back.
 config::Subjects reverted_subjects(const config::Edits& since_rewrite, const config::Edits& since_start) {
   const auto is_own = [](const config::Statement& statement) { return statement.origin == config::Origin::own; };
@@ -52,18 +50,6 @@ bool ConfigDriver::is_replicated(const std::string& subject) const {
   const std::string user_prefix = config::user_key("");
   if (!subject.starts_with(user_prefix)) return control->is_exempt_from_saving({settings::Kind::option, subject});
   return control->is_exempt_from_saving({settings::Kind::user, subject.substr(user_prefix.size())});
-}
-
-// Returns the replicated subjects that were changed on this node alone.
-std::vector<std::string> ConfigDriver::local_changes() const {
-  const SettingsControl* control = node_->settings();
-  if (control == nullptr) return {};
-  std::set<std::string> names;
-  for (const settings::Subject& subject : control->machine().local()) {
-    if (control->is_exempt_from_saving(subject))
-      names.insert(subject.kind == settings::Kind::user ? std::string(kUsersSubject) : subject.name);
-  }
-  return {names.begin(), names.end()};
 }
 
 void ConfigDriver::recall_role() {
@@ -135,7 +121,12 @@ Result<> ConfigDriver::rewrite(config::RewriteScope scope) {
     config::EditTracker since_start(options_.others, registry_, fs_);
     edits_->supersede(config_file_, reverted_subjects(edits_->find(text), since_start.find(text)));
   }
-  return write_files(scope);
+  Result<> saved = write_files(scope);
+  SettingsControl* control = node_->settings();
+  if (control == nullptr || node_->in_transaction()) return saved;
+  if (saved) saved = control->check_saved(settings::Kind::option);
+  if (saved && options_.aclfile.empty()) saved = control->check_saved(settings::Kind::user);
+  return saved;
 }
 
 void ConfigDriver::finish_postponed_rewrite() {
@@ -169,11 +160,6 @@ Result<> ConfigDriver::write_files(config::RewriteScope scope) {
   options_.replicaof = primary;
   if (rewritten) {
     log::notice("CONFIG REWRITE executed with success.");
-    // This is no error, because a tool that changes and rewrites every node may not have reached the primary yet.
-    if (const auto local = local_changes(); !local.empty()) {
-      log::warning("With replicate-settings, changes of {} last only if they are made on the primary or in the files.",
-                   fmt::join(local, ", "));
-    }
   } else {
     log::warning("CONFIG REWRITE failed: {}", rewritten.error().text);
   }
@@ -183,7 +169,7 @@ Result<> ConfigDriver::write_files(config::RewriteScope scope) {
 // OK means, as it does without state-dir, that a restart reproduces the running configuration.
 Result<> ConfigDriver::save_state(const config::UserLines& users) {
   if (auto saved = role_file_.sync(); !saved) return fail("ERR Saving the role in state-dir: {}", saved.error().text);
-  std::vector<std::string> changed = local_changes();
+  std::vector<std::string> changed;
   for (const auto& [name, value] : at_start_) {
     if (!is_replicated(name) && comparable_value(*registry_.find(name)) != value) changed.push_back(name);
   }
@@ -192,8 +178,7 @@ Result<> ConfigDriver::save_state(const config::UserLines& users) {
     if (!is_replicated(config::user_key(words[0]))) declared.push_back({.name = "user", .words = words});
   }
   const auto is_unsaved = [this](const config::OwnedLine& line) { return line.append && !is_replicated(line.key); };
-  if (users && std::ranges::count(changed, kUsersSubject) == 0 && std::ranges::any_of(users(declared), is_unsaved))
-    changed.emplace_back(kUsersSubject);
+  if (users && std::ranges::any_of(users(declared), is_unsaved)) changed.emplace_back("ACL users");
   if (changed.empty()) return {};
   return fail("ERR With state-dir, only the role is saved. Edit the configuration to keep the changes to: {}",
               fmt::join(changed, ", "));

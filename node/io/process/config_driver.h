@@ -43,7 +43,6 @@ class ConfigDriver final : public ConfigControl {
 
  private:
   bool is_replicated(const std::string& subject) const;
-  std::vector<std::string> local_changes() const;
   Result<> rewrite(config::RewriteScope scope);
   Result<> check_disk(config::RewriteScope scope);
   Result<> write_files(config::RewriteScope scope);

@@ -51,13 +51,19 @@ void FileSettings::note_start(WallTime now) {
 void FileSettings::note_acl_load(WallTime now) {
   read_acl_file();
   loaded_.users = on_disk_.users;
-  users_changed_at_ = changed_on_disk_at(settings::Kind::user, now);
+  users_changed_at_ = now;  // The operator asks for this file, however old it is.
 }
 
 // Nothing shows when the environment was changed, or an included file deleted, so that may have been just now.
 WallTime FileSettings::changed_on_disk_at(settings::Kind kind, WallTime now) const {
   if (kind == settings::Kind::user && !options_.aclfile.empty()) return change_time(options_.aclfile, now);
   return has_includes_ || has_given_lines_ ? now : change_time(config_file_, now);
+}
+
+std::vector<std::string> FileSettings::loaded_users() const {
+  std::vector<std::string> names;
+  for (const auto& [name, rules] : *loaded_.users) names.push_back(name);
+  return names;
 }
 
 settings::Value FileSettings::loaded(const settings::Subject& subject) const {

@@ -35,6 +35,7 @@ class FileSettings {
   WallTime changed_at(settings::Kind kind) const {
     return kind == settings::Kind::user ? users_changed_at_ : options_changed_at_;
   }
+  std::vector<std::string> loaded_users() const;
   bool has_loaded_user(const std::string& name) const { return loaded_.users->contains(name); }
   void expire() { config_is_current_ = acl_is_current_ = false; }  // The next on_disk() reads the files again.
   // Files that would fail a restart count as they were when they were last valid.

@@ -36,6 +36,9 @@ SettingsDriver::SettingsDriver(Parts parts, std::string config_file)
 void SettingsDriver::start() {
   files_.note_start(node_.clock().wall_now());
   machine_.set_enabled(parts_.options.replicate_settings);
+  for (const auto& option : parts_.registry.options()) {
+    if (option->has(config::kGroupWide)) options_at_start_[subject_of_option(option->name())] = setting_value(*option);
+  }
   node_.set_settings(*this);
   parts_.users.expect_more([this] { return machine_.enabled() && (starting_ || node_.loading()); });
   parts_.acl_file.exempt({
@@ -128,11 +131,29 @@ settings::Subject SettingsDriver::subject_of_option(std::string_view name) const
   return {settings::Kind::option, option != nullptr ? option->name() : std::string(name)};
 }
 
-// Without persistence, only the files can keep a change for an operator. A sentinel's rewrite, which comes in a transaction,
-// may reach a returning node before it has caught up, and the next start would mistake its old values for an edit.
+// A save reaches only some nodes, and some of those before the change or while they are behind. Their files would then differ,
+// and the next start would mistake that for an edit.
 bool SettingsDriver::is_exempt_from_saving(const settings::Subject& subject) const {
-  const bool persistent = parts_.options.appendonly || !parts_.options.save.empty();
-  return machine_.enabled() && machine_.overrides(subject) && (persistent || node_.in_transaction());
+  return machine_.enabled() && machine_.follows(subject);
+}
+
+// A replica does not fail, because a tool that changes and saves every node may not have reached the primary yet.
+Result<> SettingsDriver::check_saved(settings::Kind kind) {
+  if (!machine_.enabled()) return {};
+  const std::string_view subjects = kind == settings::Kind::user ? "users" : "options";
+  reread_files();
+  if (!parts_.options.appendonly && parts_.options.save.empty() && machine_.differs_from_disk(kind)) {
+    return fail(
+        "ERR With replicate-settings, changed {} are stored with the data, which this node does not save. Add the changes in SETTINGS LIST to the files of all nodes",
+        subjects);
+  }
+  if (std::ranges::find(machine_.local(), kind, &settings::Subject::kind) == machine_.local().end()) return {};
+  const std::string text = fmt::format(
+      "With replicate-settings, {} that were changed on this node alone are not saved. Change them on a primary that accepts writes, or in the files",
+      subjects);
+  if (!node_.is_replica()) return fail("ERR {}", text);
+  log::warning("{}.", text);
+  return {};
 }
 
 // A masteruser that only a command has created must be replicated, or a restart would lose it.
@@ -236,8 +257,29 @@ std::string_view SettingsDriver::obstacle() const {
 
 Result<> SettingsDriver::changed(Call& call, const Subjects& subjects) {
   Result<> replicated = subjects.empty() ? Result<>() : replicate(call, subjects);
-  machine_.set_enabled(parts_.options.replicate_settings);  // The command may have set this too.
+  // The command may have set this option too.
+  const bool turned_on = parts_.options.replicate_settings && !machine_.enabled();
+  machine_.set_enabled(parts_.options.replicate_settings);
+  if (const Subjects earlier = turned_on ? unrecorded_changes() : Subjects(); !earlier.empty())
+    (void)replicate(call, earlier);
   return replicated;
+}
+
+// Returns what commands have changed while replicate-settings was off. From now on, no save would keep it.
+SettingsDriver::Subjects SettingsDriver::unrecorded_changes() const {
+  std::set<settings::Subject> subjects;
+  for (const auto& [subject, value] : options_at_start_) {
+    if (running(subject) != value) subjects.insert(subject);
+  }
+  std::vector<std::string> names = files_.loaded_users();
+  for (const auto& [name, user] : parts_.users.table()) names.push_back(name);
+  for (const std::string& name : names) {
+    if (const settings::Subject subject = user_subject(name); running(subject) != loaded(subject))
+      subjects.insert(subject);
+  }
+  std::erase_if(subjects,
+                [this](const auto& subject) { return !machine_.follows(subject) || machine_.overrides(subject); });
+  return {subjects.begin(), subjects.end()};
 }
 
 Result<> SettingsDriver::replicate(Call& call, const Subjects& subjects) {
@@ -261,10 +303,14 @@ Result<> SettingsDriver::replicate(Call& call, const Subjects& subjects) {
 
 void SettingsDriver::reset(Call& call, const Subjects& subjects) { send(call, machine_.reset(subjects)); }
 
+// The files may have been edited since the backup.
 settings::Table SettingsDriver::restorable() const {
-  settings::Table entries = restored_;
-  std::erase_if(entries,
-                [this](const auto& each) { return !machine_.follows(each.first) || machine_.overrides(each.first); });
+  settings::Table entries;
+  for (auto [subject, entry] : restored_) {
+    if (!machine_.follows(subject) || machine_.overrides(subject)) continue;
+    entry.value = settings::with_edits(entry, loaded(subject));
+    if (entry.value != running(subject)) entries.emplace(subject, std::move(entry));
+  }
   return entries;
 }
 
@@ -280,7 +326,9 @@ void SettingsDriver::users_reloaded(Call& call, const Subjects& changed) {
   const WallTime now = node_.clock().wall_now();
   files_.note_acl_load(now);
   machine_.users_reloaded();
-  if (!node_.is_replica() && !machine_.is_settled() && obstacle().empty()) send(call, machine_.settle(now));
+  if (node_.is_replica() || machine_.is_settled()) return;
+  if (!obstacle().empty()) return machine_.postpone_edits();
+  send(call, machine_.settle(now));
 }
 
 // --- Records.

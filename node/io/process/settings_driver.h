@@ -1,6 +1,7 @@
 // Connects the SettingsMachine to the node's users, its options, the AOF and the replication stream. Executor thread only.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 
@@ -37,6 +38,7 @@ class SettingsDriver final : public SettingsControl, private settings::SettingsH
   settings::Value on_disk(const settings::Subject& subject) override { return files_.on_disk(subject); }
   settings::Subject subject_of_option(std::string_view name) const override;
   bool is_exempt_from_saving(const settings::Subject& subject) const override;
+  Result<> check_saved(settings::Kind kind) override;
   Subjects recorded_by(const server::Session& session, std::string_view command,
                        std::span<const std::string_view> args) const override;
   std::string_view obstacle() const override;
@@ -63,6 +65,7 @@ class SettingsDriver final : public SettingsControl, private settings::SettingsH
 
   void protect_connections();
   Result<> replicate(Call& call, const Subjects& subjects);
+  Subjects unrecorded_changes() const;
   Result<> apply_user(const std::string& name, const settings::Value& value);
   Result<> take_record(Call& call, std::string_view body, bool whole_table);
   void take_event_classes(std::string_view body);
@@ -78,6 +81,7 @@ class SettingsDriver final : public SettingsControl, private settings::SettingsH
   Node& node_;
   FileSettings files_;
   settings::SettingsMachine machine_{*this};
+  std::map<settings::Subject, settings::Value> options_at_start_;
   settings::Table restored_;  // of the file that DATASET RESTORE has loaded last
   Instant reviewed_at_{};
   std::set<std::string> changed_users_;  // since their clients were last checked

@@ -59,6 +59,24 @@ TEST_F(Settings, AUserThatAFormerPrimaryHadInItsFilesIsMarkedAsDeleted) {
   EXPECT_EQ(command(kAlice, {}), Changes{change_to(kAlice, {})});
 }
 
+TEST_F(Settings, DeletingAUserAgainKeepsItsMark) {
+  machine_.apply({change_to(kAlice, {})});
+  EXPECT_EQ(command(kAlice, {}), Changes{change_to(kAlice, {})});
+}
+
+TEST_F(Settings, ACommandLeavesAPendingEditOfAnotherPartInForce) {
+  using Words = std::vector<std::string>;
+  host_.as_loaded.files[kAlice] = Words{"on", "#leaked", "+@all"};
+  disk_.files[kAlice] = Words{"on", "#new", "+@all"};
+  disk_.written_at = from_unix_ms(150);
+  command(kAlice, Words{"on", "#leaked", "+get"});
+  EXPECT_TRUE(machine_.is_settled());
+  host_.as_loaded = disk_;
+  machine_.users_reloaded();
+  machine_.settle(from_unix_ms(300));
+  EXPECT_EQ(host_.running(kAlice), (Words{"on", "#new", "+get"}));
+}
+
 TEST_F(Settings, APostponedChangeSurvivesALoadAndIsRecordedLater) {
   host_.values[kLimit] = value_named("8gb");
   machine_.postpone({&kLimit, 1}, "admin");
@@ -121,6 +139,9 @@ TEST(SettingTable, AnEditReplacesOnlyTheCredentialsOrThePermissionsThatItChanges
   EXPECT_EQ(with_edits(changed, restricted), (Words{"on", "#new", "~*", "+get"}));
   EXPECT_EQ(with_edits(changed, rotated), (Words{"on", "#newer", "~app:*", "+@all"}));
   EXPECT_EQ(with_edits(changed, {}), Value());
+  const Entry disabled = *change_to(kAlice, Words{"off", "#old", "~*", "+@all"}, declared).entry;
+  EXPECT_EQ(with_edits(disabled, rotated), (Words{"off", "#newer", "~*", "+@all"}));
+  EXPECT_EQ(with_edits(changed, Words{"off", "#old", "~*", "+@all"}), (Words{"off", "#new", "~app:*", "+@all"}));
   const Entry deleted = *change_to(kAlice, {}, declared).entry;
   EXPECT_EQ(with_edits(deleted, restricted), Value());
   EXPECT_EQ(with_edits(deleted, rotated), rotated);
