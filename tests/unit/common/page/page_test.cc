@@ -49,9 +49,9 @@ TEST(NodeWords, TellWhatIsFullAndWhatFails) {
   node.used_memory = 300;
   node.max_memory = 200;
   node.memory_full = true;
-  EXPECT_THAT(memory_words(node).text(), HasSubstr("✕ full</b>"));
+  EXPECT_THAT(memory_words(node).text(), HasSubstr("(full)</b>"));
   node.last_save_ok = false;
-  EXPECT_THAT(disk_words(node).text(), HasSubstr("the last save failed"));
+  EXPECT_THAT(disk_words(node).text(), HasSubstr("The last save failed"));
 }
 
 TEST(Frame, TheDocumentNeedsNothingFromElsewhere) {
