@@ -243,7 +243,8 @@ LATER = {"hexpire", "hpexpire", "hexpireat", "hpexpireat", "httl", "hpttl", "hex
          "client|capa", "commandlog", "commandlog|get", "commandlog|help", "commandlog|len", "commandlog|reset",
          "trimslots", "cluster|flushslot", "cluster|myshardid", "cluster|syncslots",
          "dataset", "dataset|help", "dataset|restore", "proxy", "proxy|help", "proxy|open", "proxy|resume", "proxy|watch",
-         "proxy|read", "proxy|status", "proxy|trunk", "site", "site|forget", "site|hello", "site|help", "site|join", "site|wait"}
+         "proxy|read", "proxy|status", "proxy|trunk", "site", "site|forget", "site|hello", "site|help", "site|join", "site|wait",
+         "settings", "settings|help", "settings|list", "settings|reset", "settings|restore"}
 # Later versions gave them options.
 LATER_ARITY = {"zrank", "zrevrank"}
 

@@ -73,6 +73,7 @@ NODE_CALLS = [
     *each("{} {} IDS 1 1", ["XDELEX x", "XACKDEL x g"], REFERENCES), "XCFGSET x IDMP-DURATION 10 IDMP-MAXSIZE 10",
     *each("XNACK x g {} IDS 1 1 RETRYCOUNT 1 FORCE", ["SILENT", "FAIL", "FATAL"]), "XIDMPRECORD x p i 1-0",
     "XREADGROUP GROUP g c CLAIM 10 STREAMS x >", "XREAD STREAMS x +", "SAVE", "DATASET RESTORE dump.rdb",
+    *each("SETTINGS {}", ["LIST", "RESET OPTION timeout", "RESET USER x", "RESET ALL", "RESTORE"]),
 ]  # fmt: skip
 
 CANCELLED_SAVE = ["SET s 1", "CONFIG SET rdb-key-save-delay 100000000", "BGSAVE", "BGSAVE CANCEL"]
