@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "common/access/password.h"
 #include "common/base/ip_address.h"
 #include "common/base/text.h"
 #include "sentinel/cli/recommended.h"
@@ -175,16 +174,51 @@ void report_unreached(Findings& findings, const ConnectionFacts& facts) {
   for (const Probe& node : nodes) report(explain(node, facts.target.for_nodes.password_file));
 }
 
+// Returns whether it has found two members that have no password for applications in common.
+bool check_app_users_agree(Findings& findings, std::span<const Probe> nodes) {
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    for (size_t j = i + 1; j < nodes.size(); ++j) {
+      const auto ours = app_hashes(nodes[i]), theirs = app_hashes(nodes[j]);
+      if (!ours || !theirs || *ours == *theirs || std::ranges::find_first_of(*ours, *theirs) != ours->end()) continue;
+      findings.push_back(
+          {Level::problem,
+           fmt::format(
+               "The user '{}' has different passwords on {} and {}, so a failover can lock the applications out.",
+               kAppUser, printable(nodes[i].server.member), printable(nodes[j].server.member)),
+           fmt::format("Give all members the same {}, and run 'holdfast init member' again where you have changed it.",
+                       kAppPasswordFile)});
+      return true;
+    }
+  }
+  return false;
+}
+
 void check_app_user(Findings& findings, const ConnectionFacts& facts) {
+  if (check_app_users_agree(findings, facts.nodes) || facts.app_passwords.empty()) return;
   for (const Probe& node : facts.nodes) {
-    const auto hashes = app_hashes(node);
-    const auto is_accepted = [&](const std::string& password) { return access::matches_any(*hashes, password); };
-    if (!hashes || facts.app_passwords.empty() || std::ranges::any_of(facts.app_passwords, is_accepted)) continue;
+    if (!app_hashes(node) || accepts_app_password(node, facts.app_passwords)) continue;
     findings.push_back({Level::warning,
                         fmt::format("The user '{}' on {} does not have the password in {}.", kAppUser,
                                     printable(node.server.member), kAppPasswordFile),
                         "Give all hosts the same file, and run 'holdfast init' again where you have changed it."});
   }
+}
+
+void check_proxy(Findings& findings, const ProxyProbe& proxy, const Target& target) {
+  const auto& [service, ping] = proxy;
+  const std::string who = fmt::format("The proxy on port {}", ping.server.address.port);
+  if (ping.fault == Fault::none || ping.fault == Fault::needs_password)
+    return findings.push_back({Level::ok, who + " reaches the primary."});
+  const std::string evidence = ping.fault == Fault::silent     ? "it does not reply"
+                               : ping.fault == Fault::refused  ? "it refuses connections"
+                               : ping.fault == Fault::rejected ? "it replies " + printable(ping.detail)
+                                                               : "it closes new connections";
+  const std::string next_step =
+      target.tls && !service.config.enables("tls-replication")
+          ? "The members use TLS, but the proxy does not. Run 'holdfast init proxy' with their names."
+      : service.unit.empty() ? "Check that it runs, and read its server log."
+                             : fmt::format("Read 'journalctl -u {}'.", printable(service.unit));
+  findings.push_back({Level::problem, fmt::format("{} serves no clients: {}.", who, evidence), next_step});
 }
 
 // Leaves out what the view says about a server that this host has already failed to reach.
@@ -233,7 +267,11 @@ Findings diagnose_group(const ConnectionFacts& facts) {
   check_app_user(findings, facts);
   if (const Probe* best = best_view(facts.sentinels)) {
     const Json view = *view_of(*best);
-    for (const Json& group : view.at("groups")) check_view(findings, facts, group);
+    for (const Json& group : view.at("groups")) {
+      check_view(findings, facts, group);
+      if (group.at("health") == "down") continue;  // No proxy can serve then.
+      for (const ProxyProbe& proxy : facts.proxies) check_proxy(findings, proxy, facts.target);
+    }
   } else if (std::ranges::any_of(facts.sentinels, predates_view)) {
     findings.push_back({Level::warning,
                         "The sentinels run Holdfast 0.5.0 or earlier, which does not report a group's health.",

@@ -28,9 +28,15 @@ struct ServiceFacts {
   std::vector<uint16_t> used_ports;  // those of its ports on which something listens
 };
 
+struct ProxyProbe {
+  Service service;
+  Probe ping;
+};
+
 struct ConnectionFacts {
   Target target;
   std::vector<Probe> sentinels, nodes;
+  std::vector<ProxyProbe> proxies;   // those that run on this host
   std::vector<Server> stopped_here;  // those whose unit on this host is not running, which diagnose_host() reports
   access::Passwords app_passwords;
 };

@@ -3,8 +3,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 
-#include "common/access/password.h"
 #include "sentinel/cli/recommended.h"
 #include "sentinel/status/terminal_text.h"
 
@@ -71,11 +71,13 @@ class Planner {
     if (!valid) return std::unexpected(valid.error());
     check_names();
     plan_passwords();
+    if (auto shared = check_app_password(); !shared) return std::unexpected(shared.error());
     for (const auto& [path, text] : facts_.tls_files) write(path, text);
     for (const Service& service : present_) {
       plan_service(service);
       if (auto free = check_ports(service, plan_.services.back()); !free) return std::unexpected(free.error());
     }
+    if (is_member() && request_.has_tls()) plan_local_clients();
     check_other_nodes();
     if (plan_.files.empty() && plan_.actions.empty()) plan_.concerns.clear();
     return plan_;
@@ -178,22 +180,62 @@ class Planner {
     }
   }
 
-  // The derived files follow a corrected password, but not one that has been changed by editing the file.
+  bool members_accept(const access::Passwords& app_passwords) const {
+    return std::ranges::any_of(facts_.other_nodes,
+                               [&](const Probe& node) { return accepts_app_password(node, app_passwords); });
+  }
+
+  // The derived files follow a corrected password. They stay if the group's password has merely changed since, which is the case
+  // if the file has been edited, or if the running members still accept this host's password for applications.
   void plan_passwords() {
     const access::Passwords before = found_in(facts_.passwords, kPasswordFile);
     const bool given = !facts_.new_password.empty() && facts_.new_password != before;
     const access::Passwords& password = given ? facts_.new_password : before;
     if (given) write(kPasswordFile, fmt::format("{}\n", fmt::join(password, "\n")));
-    const bool corrects = given && !before.empty() && std::ranges::find_first_of(before, password) == before.end();
-    if (corrects) concern("The new password replaces the one in {}.", kPasswordFile);
+    const bool replaces = given && !before.empty() && std::ranges::find_first_of(before, password) == before.end();
+    if (replaces) concern("The new password replaces the one in {}.", kPasswordFile);
+    const bool corrects = replaces && !members_accept(found_in(facts_.passwords, kAppPasswordFile));
     for (const auto& [path, purpose] : {std::pair(kAppPasswordFile, "app"), std::pair(kHttpPasswordFile, "http")}) {
       access::Passwords derived = found_in(facts_.passwords, path);
       if (derived.empty() || (corrects && derived == access::Passwords{derived_password(before[0], group_, purpose)})) {
+        if (!derived.empty()) concern("The password in {} is derived from it, and changes too.", path);
         derived = {derived_password(password.at(0), group_, purpose)};
         write(path, derived[0] + "\n");
       }
       if (std::string_view(path) == kAppPasswordFile) app_passwords_ = derived;
     }
+  }
+
+  // A member with another password for applications would lock them all out once it became the primary.
+  Result<> check_app_password() {
+    const bool is_derived = plan_.files.contains(kAppPasswordFile);
+    const Service& last = present_.back();
+    ConfigText updated = last.config;
+    set_app_passwords(updated, app_passwords_);
+    if (!is_derived && !is_new() && updated.text() == last.config.text()) return {};
+    if (members_accept(app_passwords_)) return {};
+    const auto& nodes = facts_.other_nodes;
+    const auto other = std::ranges::find_if(nodes, [](const Probe& node) { return app_hashes(node).has_value(); });
+    if (other == nodes.end()) {
+      const auto accepting = std::ranges::find(nodes, Fault::none, &Probe::fault);
+      if (accepting == nodes.end() || !is_new()) return {};
+      plan_.warnings.push_back(
+          fmt::format("{} has no user '{}'. Copy the 'user' line of a new member's 6379.conf to it.",
+                      accepting->server.member, kAppUser));
+      return {};
+    }
+    const std::string cause = fmt::format("The user '{}' has another password on {}", kAppUser, other->server.member);
+    const std::string remedy = fmt::format("Copy {} and {} from there, give them to the user {}, and run init again.",
+                                           kAppPasswordFile, kHttpPasswordFile, kServiceUser);
+    if (!is_member()) {
+      plan_.warnings.push_back(fmt::format("{}. {}", cause, remedy));
+    } else if (is_derived) {
+      return fail("{}, so this member would reject the applications. {}", cause, remedy);
+    } else {
+      concern("{}, so applications could log in to only some of the members. {} may hold both passwords.", cause,
+              kAppPasswordFile);
+    }
+    return {};
   }
 
   ConfigText fresh_config(const Service& present) {
@@ -211,17 +253,35 @@ class Planner {
                                            config.value("http-port"), present.config_file));
       config.remove("http-port");
     }
-    const ConfigText node = local_node().config;
-    if (node.enables("tls-replication") && node.value("tls-cert-file") == kCertificateFile)
-      enable_tls(config, Role::proxy);
     return config;
+  }
+
+  bool inherits_tls(const Service& service) const {
+    const ConfigText node = local_node().config;
+    return service.role == Role::proxy && !service.config.has("tls-cert-file") && node.value("group-name") == group_ &&
+           node.enables("tls-replication") && node.value("tls-cert-file") == kCertificateFile;
+  }
+
+  // This host's backups and proxy also connect to the nodes. The proxy cannot change yet, because the primary may be without TLS.
+  void plan_local_clients() {
+    if (!facts_.files.contains(kBackupSettingsFile)) {
+      write(kBackupSettingsFile, fmt::format("OPTIONS='--tls --cacert {} --cert {} --key {}'\n", kAuthorityFile,
+                                             kCertificateFile, kKeyFile));
+    } else if (!present_.back().config.enables("tls-replication")) {
+      plan_.warnings.push_back(fmt::format("Backups now need TLS. Check the OPTIONS in {}.", kBackupSettingsFile));
+    }
+    const Service proxy = proxy_to_init({.group = group_}, facts_);
+    if (!is_recommended(proxy) || proxy.config.enables("tls-replication")) return;
+    plan_.warnings.push_back(
+        fmt::format("{} does not use TLS yet. Once all members do, run on this host: holdfast init proxy {}",
+                    proxy.unit, fmt::join(request_.operands, " ")));
   }
 
   void plan_service(const Service& present) {
     Service wanted = present;
     if (!is_recommended(present)) wanted.config = fresh_config(present);
     set_members(wanted.config, wanted.role, request_.operands);
-    if (request_.has_tls()) enable_tls(wanted.config, wanted.role);
+    if (request_.has_tls() || inherits_tls(wanted)) enable_tls(wanted.config, wanted.role);
     if (wanted.role == Role::node) set_app_passwords(wanted.config, app_passwords_);
     const bool changes = wanted.config.text() != present.config.text();
     if (changes) write(wanted.config_file, wanted.config.text());
@@ -268,32 +328,37 @@ class Planner {
     return {};
   }
 
+  // Returns whether the plan changes what this host presents to the other members, or which of them it trusts.
+  bool changes_credentials() const {
+    const auto is_written = [&](const char* path) { return plan_.files.contains(path); };
+    return is_new() ||
+           std::ranges::any_of(std::array{kPasswordFile, kCertificateFile, kKeyFile, kAuthorityFile}, is_written) ||
+           plan_.services.back().config.enables("tls-replication") != present_.back().config.enables("tls-replication");
+  }
+
+  void save_tls_files() {
+    for (const auto& [path, text] : facts_.tls_files) {
+      if (!plan_.files.contains(path) || !facts_.files.contains(path)) continue;
+      concern("{0} will be replaced, and saved as {0}.before-init.", path);
+      write(path + ".before-init", facts_.files.at(path));
+    }
+  }
+
   void check_other_nodes() {
     const std::vector<Probe>& nodes = facts_.other_nodes;
     const auto accepting = std::ranges::find(nodes, Fault::none, &Probe::fault);
+    const bool blames_this_host = accepting == nodes.end() && changes_credentials();
     for (const Probe& node : nodes) {
       if (node.fault != Fault::wrong_password && node.fault != Fault::closed) continue;
       const Explanation trouble = explain(node, "");
-      const bool blames_this_host = accepting == nodes.end() && (is_new() || plan_.files.contains(kPasswordFile));
       (blames_this_host ? plan_.concerns : plan_.warnings)
           .push_back(trouble.cause + " " +
                      (node.fault == Fault::closed ? trouble.next_step : "All hosts need the same one."));
     }
-    if (accepting == nodes.end()) return;
-    const std::string member = accepting->server.member;
-    if (is_member() && is_new() && is_strict(*accepting) == request_.cache) {
-      concern("{} is {}a cache, and all members must be alike. {} --cache.", member, request_.cache ? "not " : "",
-              request_.cache ? "Leave out" : "Add");
-    }
-    if (!plan_.files.contains(kAppPasswordFile) || (is_member() && !is_new())) return;
-    const auto hashes = app_hashes(*accepting);
-    if (!hashes) {
-      plan_.warnings.push_back(fmt::format(
-          "{} has no user '{}'. Copy the 'user' line of a new member's 6379.conf to it.", member, kAppUser));
-    } else if (!access::matches_any(*hashes, app_passwords_[0])) {
-      plan_.warnings.push_back(
-          fmt::format("The user '{}' has another password on {}. Copy {} and {} from there, and run init again.",
-                      kAppUser, member, kAppPasswordFile, kHttpPasswordFile));
+    if (blames_this_host && std::ranges::find(nodes, Fault::closed, &Probe::fault) != nodes.end()) save_tls_files();
+    if (accepting != nodes.end() && is_member() && is_new() && is_strict(*accepting) == request_.cache) {
+      concern("{} is {}a cache, and all members must be alike. {} --cache.", accepting->server.member,
+              request_.cache ? "not " : "", request_.cache ? "Leave out" : "Add");
     }
   }
 

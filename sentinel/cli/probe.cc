@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "common/access/password.h"
 #include "common/page/words.h"
 #include "sentinel/cli/recommended.h"
 #include "sentinel/status/terminal_text.h"
@@ -121,6 +122,12 @@ std::optional<std::vector<std::string>> app_hashes(const Probe& node) {
     return hashes;
   }
   return std::nullopt;
+}
+
+bool accepts_app_password(const Probe& node, const access::Passwords& passwords) {
+  const auto hashes = app_hashes(node);
+  return hashes &&
+         std::ranges::any_of(passwords, [&](const std::string& one) { return access::matches_any(*hashes, one); });
 }
 
 bool is_informed(const Json& view) {

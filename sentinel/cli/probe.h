@@ -53,6 +53,7 @@ bool predates_view(const Probe& sentinel);  // It runs Holdfast 0.5.0 or earlier
 bool is_strict(const Probe& node);
 // Returns the password hashes of the applications' user, or nothing if the node has not shown such a user.
 std::optional<std::vector<std::string>> app_hashes(const Probe& node);
+bool accepts_app_password(const Probe& node, const access::Passwords& passwords);  // any one of them
 
 // Returns whether the view comes from a sentinel that reaches a majority.
 bool is_informed(const Json& view);

@@ -17,6 +17,7 @@ inline constexpr const char* kHttpPasswordFile = "/etc/holdfast/http-password";
 inline constexpr const char* kCertificateFile = "/etc/holdfast/node.crt";
 inline constexpr const char* kKeyFile = "/etc/holdfast/node.key";
 inline constexpr const char* kAuthorityFile = "/etc/holdfast/ca.crt";
+inline constexpr const char* kBackupSettingsFile = "/etc/holdfast/backup-6379.env";
 inline constexpr const char* kAppUser = "app";
 
 std::string default_group_name();

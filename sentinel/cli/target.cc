@@ -98,6 +98,10 @@ std::optional<config::TlsOptions> tls_of(const Service& service) {
 
 }  // namespace
 
+Server proxy_server(const Service& proxy) {
+  return {"", Role::proxy, {own_address(proxy.config), proxy.config.port("port", kNodePort)}};
+}
+
 Result<Target> target_of(std::span<const Service> services, const Request& request) {
   std::vector<Service> ordered(services.begin(), services.end());
   std::ranges::stable_sort(ordered, {}, &Service::role);

@@ -215,3 +215,19 @@ def test_init_sets_up_tls_and_asks_before_it_takes_over_a_node() -> None:
         assert recommended.app_client(first, 7379).get("tea") == b"green"
         assert "PONG" not in first.run(f"redis-cli -a '{PASSWORD}' ping", check=False)
         assert "db2 is" in first.run("holdfast switchover db2")
+        first.run("systemctl start holdfast-backup@6379; ls /var/backups/holdfast/6379/*.rdb")
+
+        # A proxy that was set up before the members had TLS
+        first.run("sed -i /^tls-/d /etc/holdfast/proxy-7379.conf; systemctl restart holdfast-proxy@7379")
+        explained(first, "doctor", "proxy on port 7379 serves no clients.*The members use TLS")
+        first.run("holdfast init proxy db1 db2 db3")
+        wait_sound(first)
+
+        # Renewals with a certificate of another authority, and with a good one
+        Certificates(files.folder, "other")
+        before = first.run(STATE)
+        assert "The members would reject server.crt" in first.run(f"! {init} --yes")
+        assert "add --yes" in first.run(f"! {init.replace('ca.crt', 'other.crt')}")
+        assert first.run(STATE) == before
+        files.sign("server")
+        assert "Wrote /etc/holdfast/node.crt" in first.run(init)

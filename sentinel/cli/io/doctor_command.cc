@@ -34,10 +34,16 @@ std::vector<ServiceFacts> examine_services(const std::vector<Service>& services)
 }
 
 ConnectionFacts examine_connections(const GroupClient& client, const std::vector<ServiceFacts>& services,
-                                    bool is_installed) {
+                                    const Request& request) {
   ConnectionFacts facts{.target = client.target()};
   const auto probe = [&](const std::vector<Server>& servers) {
     for (Probe& one : client.probe(servers)) {
+      if (one.server.role == Role::proxy) {
+        for (ProxyProbe& proxy : facts.proxies) {
+          if (proxy.ping.server == one.server) proxy.ping = one;
+        }
+        continue;
+      }
       const auto is_its_unit = [&](const ServiceFacts& own) {
         return !own.active && own.service.role == one.server.role &&
                own.service.member_port() == one.server.address.port;
@@ -51,9 +57,17 @@ ConnectionFacts examine_connections(const GroupClient& client, const std::vector
   };
   std::vector<Server> configured = facts.target.sentinels;
   configured.insert(configured.end(), facts.target.nodes.begin(), facts.target.nodes.end());
+  for (const ServiceFacts& own : services) {
+    if (own.service.role != Role::proxy || !own.active || !request.host.empty()) continue;
+    const Server proxy = proxy_server(own.service);
+    if (proxy.address.port == 0 || own.service.config.value("proxy-group") != facts.target.group) continue;
+    facts.proxies.push_back({own.service, {proxy}});
+    configured.push_back(proxy);
+  }
   probe(configured);
   if (const Probe* best = best_view(facts.sentinels)) probe(further_servers(facts.target, *view_of(*best)));
   PosixFileSystem fs;
+  const bool is_installed = request.host.empty() && !services.front().service.unit.empty();
   if (is_installed) facts.app_passwords = config::read_passwords(fs, kAppPasswordFile).value_or(access::Passwords());
   return facts;
 }
@@ -73,9 +87,7 @@ Result<int> doctor_command(const Request& request) {
   std::vector<Finding> findings = diagnose_host(examined);
   if (!target->sentinels.empty()) {
     if (const auto client = GroupClient::open(request)) {
-      const bool is_installed = request.host.empty() && !services->front().unit.empty();
-      std::ranges::move(diagnose_group(examine_connections(*client, examined, is_installed)),
-                        std::back_inserter(findings));
+      std::ranges::move(diagnose_group(examine_connections(*client, examined, request)), std::back_inserter(findings));
     } else {
       findings.push_back(
           {Finding::Level::problem, "The connections to the members cannot be checked.", client.error().text});

@@ -119,6 +119,10 @@ std::vector<Probe> GroupClient::ask(std::span<const Server> servers, const Comma
                                     const Enough& enough) const {
   std::list<Exchange> exchanges;
   for (const Server& server : servers) {
+    if (server.role == Role::proxy) {  // Even NOAUTH shows that it has reached the primary.
+      exchanges.emplace_back(server, access::Login(), Commands{{"PING"}}, nullptr);
+      continue;
+    }
     const bool is_node = server.role == Role::node;
     const Commands questions = is_node ? node_questions() : sentinel_questions(target_.group);
     exchanges.emplace_back(server, is_node ? node_login_ : sentinel_login_, commands.empty() ? questions : commands,

@@ -6,6 +6,7 @@
 
 #include "common/base/random.h"
 #include "common/config/password_file.h"
+#include "sentinel/cli/io/certificate_chain.h"
 #include "sentinel/cli/io/commands.h"
 #include "sentinel/cli/io/group_client.h"
 #include "sentinel/cli/io/host.h"
@@ -62,7 +63,8 @@ Result<> read_tls_files(const Request& request, InitFacts& facts) {
     if (!text) return fail("Cannot read a TLS file: {}.", printable(text.error().text));
     facts.tls_files[copy] = *text;
   }
-  return {};
+  if (!request.has_tls() || request.command != Command::init_member) return {};
+  return check_member_certificate(target_of({}, request).value().tls.value());
 }
 
 void locate_members(const Request& request, InitFacts& facts) {

@@ -87,6 +87,7 @@ Result<> Installer::read_host(InitFacts& facts) const {
   if (!names) return file_error("read", kConfigDirectory, names.error());
   for (const std::string& name : *names) {
     const std::string path = join_path(kConfigDirectory, name);
+    if (path == kBackupSettingsFile) facts.files[path] = "";  // Only root may read it, and init never replaces it.
     if (!concerns_init(path)) continue;
     const auto text = read_whole_file(fs, path);
     if (!text) return file_error("read", path, text.error());

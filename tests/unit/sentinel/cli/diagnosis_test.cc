@@ -133,6 +133,28 @@ TEST(CliDoctor, TheViewAddsOnlyWhatThisHostHasNotSeenItself) {
   EXPECT_THAT(problems(diagnose_group(facts)), ElementsAre(HasSubstr("db3 refuses"), HasSubstr("shop is degraded")));
 }
 
+TEST(CliDoctor, MembersMustShareAPasswordForApplications) {
+  const auto node = [](const std::string& member, std::vector<resp::Reply> hashes) {
+    const resp::Reply user{.items = {{.text = "passwords"}, {.items = std::move(hashes)}}};
+    return Probe{server_of(member, Role::node), Fault::none, "", {{}, user}};
+  };
+  ConnectionFacts facts{.nodes = {node("db1", {{.text = "a"}}), node("db2", {{.text = "a"}, {.text = "b"}})}};
+  EXPECT_THAT(problems(diagnose_group(facts)), IsEmpty());
+  facts.nodes.push_back(node("db3", {{.text = "b"}}));
+  EXPECT_THAT(problems(diagnose_group(facts)), ElementsAre(HasSubstr("different passwords on db1 and db3")));
+}
+
+TEST(CliDoctor, AProxyMustServeWhileTheGroupDoes) {
+  const Service proxy = configured(Role::proxy, "7379", "port 7379");
+  ConnectionFacts facts{.sentinels = {sentinel_with_view("db1", false)},
+                        .proxies = {{proxy, {proxy_server(proxy), Fault::needs_password}}}};
+  EXPECT_THAT(diagnosis_text(diagnose_group(facts), false), HasSubstr("proxy on port 7379 reaches the primary"));
+  facts.proxies[0].ping.fault = Fault::silent;
+  EXPECT_THAT(problems(diagnose_group(facts)).back(), HasSubstr("serves no clients: it does not reply. Read"));
+  facts.target.tls.emplace();
+  EXPECT_THAT(problems(diagnose_group(facts)).back(), HasSubstr("The members use TLS, but the proxy does not"));
+}
+
 TEST(CliDoctor, FindsAProxyOnTheNodesPort) {
   std::vector<ServiceFacts> services = {
       {configured(Role::node, "6379", "bind *")},

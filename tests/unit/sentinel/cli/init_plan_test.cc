@@ -67,6 +67,12 @@ class CliInit : public testing::Test {
     return {{"db2", Role::node, {"db2", 6379}}, fault, "", {{.text = std::move(info)}}};
   }
 
+  static Probe node_with_app_password(const std::string& password) {
+    Probe node = other_node(Fault::none);
+    node.replies.push_back({.items = {{.text = "passwords"}, {.items = {{.text = access::hash_of(password)}}}}});
+    return node;
+  }
+
   InitFacts facts;
 };
 
@@ -188,9 +194,36 @@ TEST_F(CliInit, DerivedPasswordsFollowACorrectionButNotARotation) {
   EXPECT_THAT(plan("init member db1 db2 db3").files, ElementsAre(testing::Key(kPasswordFile)));
   facts.new_password = {"corrected"};
   const InitPlan next = plan("init member db1 db2 db3");
-  EXPECT_THAT(next.concerns, ElementsAre(HasSubstr("replaces the one in")));
+  EXPECT_THAT(next.concerns, ElementsAre(HasSubstr("replaces the one in"), HasSubstr("app-password is derived")));
   EXPECT_NE(next.files.at(kAppPasswordFile), facts.files.at(kAppPasswordFile));
   EXPECT_FALSE(next.files.contains(kHttpPasswordFile)) << "the user has chosen that one";
+}
+
+TEST_F(CliInit, ANewMemberMustAcceptThePasswordThatApplicationsUse) {
+  facts.other_nodes = {node_with_app_password("app")};
+  EXPECT_THAT(plan("init member db1 db2 db3").concerns, IsEmpty());
+  facts.passwords[kAppPasswordFile] = {"chosen"};
+  EXPECT_THAT(plan("init member db1 db2 db3").concerns, ElementsAre(HasSubstr("another password on db2")));
+  facts.passwords.erase(kAppPasswordFile);
+  EXPECT_THAT(refusal("init member db1 db2 db3 --yes"), HasSubstr("Copy /etc/holdfast/app-password"));
+  EXPECT_THAT(plan("init proxy db2 db3 db4").warnings, ElementsAre(HasSubstr("Copy /etc/holdfast/app-password")));
+}
+
+TEST_F(CliInit, AMemberThatReturnsAfterAPasswordChangeKeepsItsDerivedPasswords) {
+  facts.passwords.erase(kAppPasswordFile);
+  apply("init member db1 db2 db3");
+  facts.other_nodes = {node_with_app_password(facts.passwords[kAppPasswordFile].at(0))};
+  facts.new_password = {"changed"};
+  EXPECT_THAT(plan("init member db1 db2 db3").files, ElementsAre(testing::Key(kPasswordFile)));
+}
+
+TEST_F(CliInit, ReplacingTheAppPasswordInOneStepNeedsConsent) {
+  apply("init member db1 db2 db3");
+  facts.other_nodes = {node_with_app_password("app")};
+  facts.passwords[kAppPasswordFile] = {"app", "next"};
+  EXPECT_THAT(plan("init member db1 db2 db3").concerns, IsEmpty());
+  facts.passwords[kAppPasswordFile] = {"next"};
+  EXPECT_THAT(plan("init member db1 db2 db3").concerns, ElementsAre(HasSubstr("only some of the members")));
 }
 
 TEST_F(CliInit, ANewAppPasswordRestartsTheNodeOnlyIfThatIsSafe) {
@@ -232,6 +265,35 @@ TEST_F(CliInit, TlsStaysOnAndNewCertificatesNeedNoRestart) {
   facts.tls_files.clear();
   EXPECT_THAT(plan("init member db1 db2 db3").files, IsEmpty());
   EXPECT_TRUE(plan("init proxy db1 db2 db3").services.at(0).config.enables("tls-replication"));
+}
+
+TEST_F(CliInit, ACertificateThatTheMembersRejectNeedsConsentAndTheOldOneIsSaved) {
+  const std::string with_tls = "init member db1 db2 db3 --tls-cert c --tls-key k --tls-ca a";
+  facts.tls_files = {{kCertificateFile, "c"}, {kKeyFile, "k"}, {kAuthorityFile, "a"}};
+  apply(with_tls);
+  facts.tls_files[kCertificateFile] = "foreign";
+  facts.other_nodes = {other_node(Fault::closed)};
+  EXPECT_THAT(plan(with_tls).concerns, ElementsAre(HasSubstr("db2 has ended"), HasSubstr("node.crt will be replaced")));
+  EXPECT_EQ(plan(with_tls).files.at("/etc/holdfast/node.crt.before-init"), "c");
+  facts.other_nodes.push_back(other_node(Fault::none));
+  EXPECT_THAT(plan(with_tls).concerns, IsEmpty());
+}
+
+TEST_F(CliInit, TheBackupsAndTheProxyOfAMemberFollowItToTls) {
+  const std::string with_tls = "init member db1 db2 db3 --tls-cert c --tls-key k --tls-ca a";
+  apply("init member db1 db2 db3");
+  apply("init proxy db1 db2 db3");
+  facts.tls_files = {{kCertificateFile, "c"}, {kKeyFile, "k"}, {kAuthorityFile, "a"}};
+  EXPECT_THAT(plan(with_tls).files.at(kBackupSettingsFile), HasSubstr("--tls --cacert /etc/holdfast/ca.crt"));
+  EXPECT_THAT(plan(with_tls).warnings, ElementsAre(HasSubstr("holdfast init proxy db1 db2 db3")));
+  facts.files[kBackupSettingsFile] = "";
+  EXPECT_FALSE(plan(with_tls).files.contains(kBackupSettingsFile));
+  EXPECT_THAT(plan(with_tls).warnings, testing::Contains(HasSubstr("Backups now need TLS")));
+  apply(with_tls);
+  facts.tls_files.clear();
+  const InitPlan next = plan("init proxy db1 db2 db3");
+  EXPECT_TRUE(next.services.at(0).config.enables("tls-replication"));
+  EXPECT_THAT(actions(next), ElementsAre("reload holdfast-proxy@7379"));
 }
 
 }  // namespace
