@@ -194,12 +194,22 @@ bool check_app_users_agree(Findings& findings, std::span<const Probe> nodes) {
 }
 
 void check_app_user(Findings& findings, const ConnectionFacts& facts) {
-  if (check_app_users_agree(findings, facts.nodes) || facts.app_passwords.empty()) return;
+  const bool exists = std::ranges::any_of(facts.nodes, [](const Probe& node) { return app_hashes(node).has_value(); });
   for (const Probe& node : facts.nodes) {
-    if (!app_hashes(node) || accepts_app_password(node, facts.app_passwords)) continue;
+    if (!lacks_app_user(node) || (!exists && facts.app_passwords.empty())) continue;
+    findings.push_back(
+        {exists ? Level::problem : Level::warning,
+         fmt::format("{} has no user '{}', so applications cannot use it while that member is the primary.",
+                     printable(node.server.member), kAppUser),
+         "Run 'holdfast init member' there."});
+  }
+  if (check_app_users_agree(findings, facts.nodes)) return;
+  for (const Probe& node : facts.nodes) {
+    const auto is_accepted = [&](const std::string& password) { return accepts_app_password(node, {password}); };
+    if (!app_hashes(node) || std::ranges::all_of(facts.app_passwords, is_accepted)) continue;
     findings.push_back({Level::warning,
-                        fmt::format("The user '{}' on {} does not have the password in {}.", kAppUser,
-                                    printable(node.server.member), kAppPasswordFile),
+                        fmt::format("The user '{}' on {} rejects a password in {}.", kAppUser,
+                                    printable(node.server.member), facts.app_password_file),
                         "Give all hosts the same file, and run 'holdfast init' again where you have changed it."});
   }
 }

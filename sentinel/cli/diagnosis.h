@@ -38,6 +38,7 @@ struct ConnectionFacts {
   std::vector<Probe> sentinels, nodes;
   std::vector<ProxyProbe> proxies;   // those that run on this host
   std::vector<Server> stopped_here;  // those whose unit on this host is not running, which diagnose_host() reports
+  std::string app_password_file;
   access::Passwords app_passwords;
 };
 

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 
-#include "sentinel/cli/recommended.h"
 #include "sentinel/status/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
@@ -36,22 +35,41 @@ std::string configured_group(const Service& service) {
 // Returns whether the config file stems from the recommended samples, so that init can update it in place.
 bool is_recommended(const Service& service) {
   const char* option = service.role == Role::proxy ? "sentinel-pass-file" : "requirepass-file";
-  return !configured_group(service).empty() && service.config.value(option) == kPasswordFile;
+  return !configured_group(service).empty() && service.config.value(option) == password_files_of(service).admin;
 }
 
 bool lists_this_host(const std::vector<std::string>& members, const InitFacts& facts) {
   return std::ranges::any_of(members, [&](const std::string& name) { return facts.own_names.contains(name); });
 }
 
-Service proxy_to_init(const Request& request, const InitFacts& facts) {
+bool lists_any_of(const Service& service, const std::vector<std::string>& hosts) {
+  const std::vector<std::string> members = listed_members(service.config);
+  return std::ranges::find_first_of(members, hosts) != members.end();
+}
+
+Service local_node(const InitFacts& facts) {
+  return with_present_config(installed_service(Role::node, std::to_string(kNodePort)), facts);
+}
+
+std::vector<Service> recommended_proxies(const InitFacts& facts) {
   const std::string prefix = fmt::format("{}/proxy-", kConfigDirectory), suffix = ".conf";
+  std::vector<Service> proxies;
   for (const auto& [path, text] : facts.files) {
     if (!path.starts_with(prefix) || !path.ends_with(suffix)) continue;
     const std::string instance = path.substr(prefix.size(), path.size() - prefix.size() - suffix.size());
-    const Service proxy = with_present_config(installed_service(Role::proxy, instance), facts);
+    Service proxy = with_present_config(installed_service(Role::proxy, instance), facts);
+    if (is_recommended(proxy)) proxies.push_back(std::move(proxy));
+  }
+  return proxies;
+}
+
+Service proxy_to_init(const Request& request, const InitFacts& facts) {
+  std::vector<Service> proxies = recommended_proxies(facts);
+  std::ranges::stable_partition(proxies, [&](const Service& proxy) { return lists_any_of(proxy, request.operands); });
+  for (const Service& proxy : proxies) {
     const bool matches = (request.port == 0 || request.port == proxy.config.port("port", kNodePort)) &&
                          (request.group.empty() || request.group == configured_group(proxy));
-    if (matches && is_recommended(proxy)) return proxy;
+    if (matches) return proxy;
   }
   const UnitState node = found_in(facts.units, installed_service(Role::node, std::to_string(kNodePort)).unit);
   const bool beside_node = node.active || node.enabled || lists_this_host(request.operands, facts);
@@ -62,12 +80,16 @@ Service proxy_to_init(const Request& request, const InitFacts& facts) {
 class Planner {
  public:
   Planner(const Request& request, const InitFacts& facts)
-      : request_(request), facts_(facts), present_(services_to_init(request, facts)) {}
+      : request_(request),
+        facts_(facts),
+        present_(services_to_init(request, facts)),
+        files_(password_files_to_init(request, facts)) {}
 
   Result<InitPlan> plan() {
     if (retires_host(request_, facts_)) return retire();
     Result<> valid = choose_group();
     if (valid && is_member()) valid = check_data();
+    if (valid) valid = check_other_groups();
     if (!valid) return std::unexpected(valid.error());
     check_names();
     plan_passwords();
@@ -119,18 +141,33 @@ class Planner {
                     service.config_file, kPasswordFile);
       }
       if (!group_.empty() && group_ != configured) {
-        return fail("{} belongs to the group {}. Leave out --group, or move that file away to start again.",
-                    service.config_file, printable(configured));
+        return fail("{} belongs to the group {}. {}", service.config_file, printable(configured),
+                    is_member() ? "Leave out --group, or move that file away to start again."
+                                : "To add a proxy for another group, give it another --port.");
       }
       group_ = configured;
     }
-    if (group_.empty() && !is_member()) group_ = local_node().config.value("group-name");
+    if (group_.empty() && !is_member() && files_.are_shared()) group_ = local_node(facts_).config.value("group-name");
     if (group_.empty()) group_ = default_group_name();
     return {};
   }
 
-  Service local_node() const {
-    return with_present_config(installed_service(Role::node, std::to_string(kNodePort)), facts_);
+  // A host has one set of TLS files, and a member has no password files of its own.
+  Result<> check_other_groups() const {
+    for (const auto& [path, text] : facts_.tls_files) {
+      if (files_.are_shared() || !facts_.files.contains(path) || facts_.files.at(path) == text) continue;
+      if (present_.back().config.value("tls-cert-file") == kCertificateFile) continue;
+      return fail("Another group on this host uses {}. Give both groups the same TLS files.", path);
+    }
+    const access::Passwords installed = found_in(facts_.passwords, kPasswordFile);
+    if (!is_member() || !is_new() || facts_.new_password.empty() || facts_.new_password == installed) return {};
+    for (const Service& proxy : recommended_proxies(facts_)) {
+      if (!password_files_of(proxy).are_shared() || lists_any_of(proxy, request_.operands)) continue;
+      return fail(
+          "{} serves other members with the password in {}. Disable it and move {} away, and set it up again after this member.",
+          proxy.unit, kPasswordFile, proxy.config_file);
+    }
+    return {};
   }
 
   Result<> check_data() {
@@ -169,6 +206,11 @@ class Planner {
         concern("The name {} does not resolve. Check its spelling, or add it to DNS or /etc/hosts.", host);
       }
     }
+    if (!is_member() && !before.empty() && kept == 0) {
+      concern(
+          "{} now serves {}. If the new names are another group, its clients would use that group's data. To add a proxy for another group, give it another --port.",
+          present_[0].unit, fmt::join(before, ", "));
+    }
     if (!is_member()) return;
     if (own.empty())
       concern("None of the members is an address of this host. List this host too, unless it is behind NAT.");
@@ -188,27 +230,27 @@ class Planner {
   // The derived files follow a corrected password. They stay if the group's password has merely changed since, which is the case
   // if the file has been edited, or if the running members still accept this host's password for applications.
   void plan_passwords() {
-    const access::Passwords before = found_in(facts_.passwords, kPasswordFile);
+    const access::Passwords before = found_in(facts_.passwords, files_.admin);
     const bool given = !facts_.new_password.empty() && facts_.new_password != before;
     const access::Passwords& password = given ? facts_.new_password : before;
-    if (given) write(kPasswordFile, fmt::format("{}\n", fmt::join(password, "\n")));
+    if (given) write(files_.admin, fmt::format("{}\n", fmt::join(password, "\n")));
     const bool replaces = given && !before.empty() && std::ranges::find_first_of(before, password) == before.end();
-    if (replaces) concern("The new password replaces the one in {}.", kPasswordFile);
-    const bool corrects = replaces && !members_accept(found_in(facts_.passwords, kAppPasswordFile));
-    for (const auto& [path, purpose] : {std::pair(kAppPasswordFile, "app"), std::pair(kHttpPasswordFile, "http")}) {
+    if (replaces) concern("The new password replaces the one in {}.", files_.admin);
+    const bool corrects = replaces && !members_accept(found_in(facts_.passwords, files_.app));
+    for (const auto& [path, purpose] : {std::pair(files_.app, "app"), std::pair(files_.http, "http")}) {
       access::Passwords derived = found_in(facts_.passwords, path);
       if (derived.empty() || (corrects && derived == access::Passwords{derived_password(before[0], group_, purpose)})) {
         if (!derived.empty()) concern("The password in {} is derived from it, and changes too.", path);
         derived = {derived_password(password.at(0), group_, purpose)};
         write(path, derived[0] + "\n");
       }
-      if (std::string_view(path) == kAppPasswordFile) app_passwords_ = derived;
+      if (path == files_.app) app_passwords_ = derived;
     }
   }
 
   // A member with another password for applications would lock them all out once it became the primary.
   Result<> check_app_password() {
-    const bool is_derived = plan_.files.contains(kAppPasswordFile);
+    const bool is_derived = plan_.files.contains(files_.app);
     const Service& last = present_.back();
     ConfigText updated = last.config;
     set_app_passwords(updated, app_passwords_);
@@ -217,23 +259,22 @@ class Planner {
     const auto& nodes = facts_.other_nodes;
     const auto other = std::ranges::find_if(nodes, [](const Probe& node) { return app_hashes(node).has_value(); });
     if (other == nodes.end()) {
-      const auto accepting = std::ranges::find(nodes, Fault::none, &Probe::fault);
-      if (accepting == nodes.end() || !is_new()) return {};
-      plan_.warnings.push_back(
-          fmt::format("{} has no user '{}'. Copy the 'user' line of a new member's 6379.conf to it.",
-                      accepting->server.member, kAppUser));
+      const auto lacking = std::ranges::find_if(nodes, lacks_app_user);
+      if (lacking == nodes.end() || !is_new()) return {};
+      plan_.warnings.push_back(fmt::format("{} has no user '{}'. To add it, run 'holdfast init member' there.",
+                                           lacking->server.member, kAppUser));
       return {};
     }
     const std::string cause = fmt::format("The user '{}' has another password on {}", kAppUser, other->server.member);
     const std::string remedy = fmt::format("Copy {} and {} from there, give them to the user {}, and run init again.",
-                                           kAppPasswordFile, kHttpPasswordFile, kServiceUser);
+                                           files_.app, files_.http, kServiceUser);
     if (!is_member()) {
       plan_.warnings.push_back(fmt::format("{}. {}", cause, remedy));
     } else if (is_derived) {
       return fail("{}, so this member would reject the applications. {}", cause, remedy);
     } else {
       concern("{}, so applications could log in to only some of the members. {} may hold both passwords.", cause,
-              kAppPasswordFile);
+              files_.app);
     }
     return {};
   }
@@ -247,6 +288,9 @@ class Planner {
     ConfigText config = recommended_config(present.role, group_, request_.cache);
     if (present.role == Role::node) declare_app_user(config);
     if (present.role != Role::proxy) return config;
+    config.set("sentinel-pass-file", {files_.admin});
+    config.set("masterauth-file", {files_.admin});
+    config.set("http-password-file", {files_.http});
     config.set("port", {present.unit.substr(present.unit.find('@') + 1)});
     if (facts_.used_ports.contains(config.port("http-port")) && !state_of(present).active) {
       plan_.warnings.push_back(fmt::format("Port {} is in use, so this proxy has no HTTP port. Set one in {}.",
@@ -257,9 +301,10 @@ class Planner {
   }
 
   bool inherits_tls(const Service& service) const {
-    const ConfigText node = local_node().config;
-    return service.role == Role::proxy && !service.config.has("tls-cert-file") && node.value("group-name") == group_ &&
-           node.enables("tls-replication") && node.value("tls-cert-file") == kCertificateFile;
+    const ConfigText node = local_node(facts_).config;
+    return service.role == Role::proxy && files_.are_shared() && !service.config.has("tls-cert-file") &&
+           node.value("group-name") == group_ && node.enables("tls-replication") &&
+           node.value("tls-cert-file") == kCertificateFile;
   }
 
   // This host's backups and proxy also connect to the nodes. The proxy cannot change yet, because the primary may be without TLS.
@@ -270,11 +315,21 @@ class Planner {
     } else if (!present_.back().config.enables("tls-replication")) {
       plan_.warnings.push_back(fmt::format("Backups now need TLS. Check the OPTIONS in {}.", kBackupSettingsFile));
     }
-    const Service proxy = proxy_to_init({.group = group_}, facts_);
-    if (!is_recommended(proxy) || proxy.config.enables("tls-replication")) return;
+    const Service proxy = proxy_to_init({.operands = request_.operands, .group = group_}, facts_);
+    if (!is_recommended(proxy) || !password_files_of(proxy).are_shared() || proxy.config.enables("tls-replication"))
+      return;
     plan_.warnings.push_back(
         fmt::format("{} does not use TLS yet. Once all members do, run on this host: holdfast init proxy {}",
                     proxy.unit, fmt::join(request_.operands, " ")));
+  }
+
+  // The files of 0.5.0 have no user for applications. Adding it restarts the node, which must not happen while members change.
+  void add_missing_app_user(ConfigText& node, const Service& present) {
+    if (!node.all({"user", kAppUser}).empty() || node.has("aclfile")) return;
+    if (!plan_.files.contains(files_.app) && !members_accept(app_passwords_)) return;  // The user has removed it.
+    if (std::ranges::is_permutation(listed_members(present.config), request_.operands)) return declare_app_user(node);
+    plan_.warnings.push_back(fmt::format(
+        "This member has no user '{}'. To add it, run this command again once the group is complete.", kAppUser));
   }
 
   void plan_service(const Service& present) {
@@ -282,7 +337,10 @@ class Planner {
     if (!is_recommended(present)) wanted.config = fresh_config(present);
     set_members(wanted.config, wanted.role, request_.operands);
     if (request_.has_tls() || inherits_tls(wanted)) enable_tls(wanted.config, wanted.role);
-    if (wanted.role == Role::node) set_app_passwords(wanted.config, app_passwords_);
+    if (wanted.role == Role::node) {
+      add_missing_app_user(wanted.config, present);
+      set_app_passwords(wanted.config, app_passwords_);
+    }
     const bool changes = wanted.config.text() != present.config.text();
     if (changes) write(wanted.config_file, wanted.config.text());
     plan_.services.push_back(wanted);
@@ -332,7 +390,8 @@ class Planner {
   bool changes_credentials() const {
     const auto is_written = [&](const char* path) { return plan_.files.contains(path); };
     return is_new() ||
-           std::ranges::any_of(std::array{kPasswordFile, kCertificateFile, kKeyFile, kAuthorityFile}, is_written) ||
+           std::ranges::any_of(std::array{files_.admin.c_str(), kCertificateFile, kKeyFile, kAuthorityFile},
+                               is_written) ||
            plan_.services.back().config.enables("tls-replication") != present_.back().config.enables("tls-replication");
   }
 
@@ -365,6 +424,7 @@ class Planner {
   const Request& request_;
   const InitFacts& facts_;
   const std::vector<Service> present_;
+  const PasswordFiles files_;
   std::string group_;
   access::Passwords app_passwords_;
   InitPlan plan_;
@@ -377,6 +437,22 @@ std::vector<Service> services_to_init(const Request& request, const InitFacts& f
   if (request.command == Command::init_proxy) return {proxy_to_init(request, facts)};
   return {with_present_config(installed_service(Role::sentinel, std::to_string(kSentinelPort)), facts),
           with_present_config(installed_service(Role::node, std::to_string(kNodePort)), facts)};
+}
+
+PasswordFiles password_files_to_init(const Request& request, const InitFacts& facts) {
+  const Service service = services_to_init(request, facts).back();
+  if (service.role != Role::proxy || is_recommended(service)) return password_files_of(service);
+  std::vector<Service> sharers = recommended_proxies(facts);
+  sharers.push_back(local_node(facts));
+  std::erase_if(sharers,
+                [](const Service& one) { return !is_recommended(one) || !password_files_of(one).are_shared(); });
+  const auto has_same_group = [&](const Service& one) {
+    return (request.group.empty() || request.group == configured_group(one)) &&
+           (lists_any_of(one, request.operands) ||
+            (one.role == Role::node && lists_this_host(request.operands, facts)));
+  };
+  return sharers.empty() || std::ranges::any_of(sharers, has_same_group) ? PasswordFiles()
+                                                                         : own_password_files(service);
 }
 
 bool retires_host(const Request& request, const InitFacts& facts) {

@@ -10,6 +10,7 @@
 
 #include "common/access/login.h"
 #include "sentinel/cli/probe.h"
+#include "sentinel/cli/recommended.h"
 #include "sentinel/cli/request.h"
 #include "sentinel/cli/service.h"
 
@@ -53,6 +54,7 @@ struct InitPlan {
 // Returns the services that the request concerns, with their present configuration. Reads only `files`, `package_samples`,
 // `own_names` and `units`.
 std::vector<Service> services_to_init(const Request& request, const InitFacts& facts);
+PasswordFiles password_files_to_init(const Request& request, const InitFacts& facts);
 // Returns whether the request removes this host from its group.
 bool retires_host(const Request& request, const InitFacts& facts);
 

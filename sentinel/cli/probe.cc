@@ -124,6 +124,10 @@ std::optional<std::vector<std::string>> app_hashes(const Probe& node) {
   return std::nullopt;
 }
 
+bool lacks_app_user(const Probe& node) {
+  return node.fault == Fault::none && node.replies.size() >= 2 && !node.replies[1].is_error() && !app_hashes(node);
+}
+
 bool accepts_app_password(const Probe& node, const access::Passwords& passwords) {
   const auto hashes = app_hashes(node);
   return hashes &&
@@ -134,14 +138,22 @@ bool is_informed(const Json& view) {
   return std::ranges::none_of(view.at("groups"), [](const Json& group) { return group.value("isolated", false); });
 }
 
+bool is_conclusive(const Json& view) {
+  const auto is_missed_primary = [](const Json& member) {
+    return member.value("role", "") == "primary" && member.at("node").value("health", "") == "down";
+  };
+  return is_informed(view) && std::ranges::none_of(view.at("groups"), [&](const Json& group) {
+           return std::ranges::any_of(group.at("members"), is_missed_primary);
+         });
+}
+
 const Probe* best_view(std::span<const Probe> sentinels) {
-  const Probe* best = nullptr;
-  for (const Probe& sentinel : sentinels) {
+  const auto rank = [](const Probe& sentinel) {
     const auto view = view_of(sentinel);
-    if (view && is_informed(*view)) return &sentinel;
-    if (view && best == nullptr) best = &sentinel;
-  }
-  return best;
+    return !view ? 0 : is_conclusive(*view) ? 3 : is_informed(*view) ? 2 : 1;
+  };
+  const auto best = std::ranges::max_element(sentinels, {}, rank);
+  return best == sentinels.end() || rank(*best) == 0 ? nullptr : &*best;
 }
 
 }  // namespace holdfast::sentinel::cli

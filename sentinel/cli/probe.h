@@ -53,11 +53,14 @@ bool predates_view(const Probe& sentinel);  // It runs Holdfast 0.5.0 or earlier
 bool is_strict(const Probe& node);
 // Returns the password hashes of the applications' user, or nothing if the node has not shown such a user.
 std::optional<std::vector<std::string>> app_hashes(const Probe& node);
+bool lacks_app_user(const Probe& node);
 bool accepts_app_password(const Probe& node, const access::Passwords& passwords);  // any one of them
 
 // Returns whether the view comes from a sentinel that reaches a majority.
 bool is_informed(const Json& view);
-// Returns the first sentinel with an informed view, or else the first with any view, or else null.
+// Returns whether that sentinel also reaches the primary, if there is one. Otherwise the fault may be in its own connection.
+bool is_conclusive(const Json& view);
+// Returns the first sentinel with a conclusive view, or else with an informed one, or else with any, or else null.
 const Probe* best_view(std::span<const Probe> sentinels);
 
 }  // namespace holdfast::sentinel::cli

@@ -51,6 +51,16 @@ Service dev_service(Role role, const std::string& directory, int port, int http_
 
 }  // namespace
 
+PasswordFiles own_password_files(const Service& proxy) {
+  const std::string stem = proxy.config_file.substr(0, proxy.config_file.rfind('.'));
+  return {stem + ".password", stem + ".app-password", stem + ".http-password"};
+}
+
+PasswordFiles password_files_of(const Service& service) {
+  const PasswordFiles own = own_password_files(service);
+  return service.config.value("sentinel-pass-file") == own.admin ? own : PasswordFiles();
+}
+
 std::string default_group_name() { return ConfigText(kNodeSample).value("group-name"); }
 
 ConfigText recommended_config(Role role, const std::string& group, bool cache) {

@@ -20,6 +20,15 @@ inline constexpr const char* kAuthorityFile = "/etc/holdfast/ca.crt";
 inline constexpr const char* kBackupSettingsFile = "/etc/holdfast/backup-6379.env";
 inline constexpr const char* kAppUser = "app";
 
+struct PasswordFiles {
+  std::string admin = kPasswordFile, app = kAppPasswordFile, http = kHttpPasswordFile;
+  bool are_shared() const { return admin == kPasswordFile; }
+};
+// The proxy of a host's second group has its own files, such as /etc/holdfast/proxy-6380.password.
+PasswordFiles own_password_files(const Service& proxy);
+// Returns those that the service's config file uses.
+PasswordFiles password_files_of(const Service& service);
+
 std::string default_group_name();
 
 // Returns the sample with this group's name. `cache` enables the lines at the end of the node's.

@@ -6,6 +6,7 @@
 #include "common/base/ip_address.h"
 #include "common/base/member_address.h"
 #include "common/base/text.h"
+#include "sentinel/cli/recommended.h"
 #include "sentinel/status/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
@@ -104,12 +105,15 @@ Server proxy_server(const Service& proxy) {
 
 Result<Target> target_of(std::span<const Service> services, const Request& request) {
   std::vector<Service> ordered(services.begin(), services.end());
-  std::ranges::stable_sort(ordered, {}, &Service::role);
+  // The proxy of a second group comes last, and may have the same group name.
+  std::ranges::stable_sort(
+      ordered, {}, [](const Service& one) { return std::pair(!password_files_of(one).are_shared(), one.role); });
   Target target{.group = request.group};
   if (target.group.empty() && !ordered.empty()) target.group = group_of(ordered.front());
   const bool known = std::ranges::any_of(ordered, [&](const Service& one) { return group_of(one) == target.group; });
   for (const Service& service : ordered) {
     if (known && !group_of(service).empty() && group_of(service) != target.group) continue;
+    if (service.role == Role::proxy && !target.sentinels.empty() && !password_files_of(service).are_shared()) continue;
     add_servers(target, service);
     const auto [for_sentinels, for_nodes] = credentials_of(service, target.group);
     if (target.for_sentinels.empty()) target.for_sentinels = for_sentinels;

@@ -47,7 +47,7 @@ std::string_view reason_for(std::string_view cause) {
   if (cause == "emptied") return ", which had restarted without its data";
   if (cause == "sick") return ", whose writes were slow";
   if (cause == "settled") return ", because the nodes disagreed about the newest data";
-  if (cause == "coordinated") return " in a planned switchover";
+  if (cause == "coordinated") return " in a switchover";  // The sentinels also start one, as for a full disk.
   return cause == "forced" ? " on request" : "";
 }
 

@@ -283,9 +283,12 @@ class Judge {
     if (group_.status != "sdown" || group_.since_last_ok_ping < group_.down_after + kDisagreement) return false;
     const auto reaches = [&](const InstanceFacts& sentinel) {
       const auto sight = std::ranges::find(sentinel.sees, group_.address, &InstanceFacts::Sight::node);
-      return sight != sentinel.sees.end() && sight->reaches == true;
+      return sentinel.up && sight != sentinel.sees.end() && sight->reaches == true;
     };
-    return static_cast<size_t>(std::ranges::count_if(group_.instances, reaches)) >= majority_of(group_.sentinels);
+    const auto witnesses = static_cast<size_t>(std::ranges::count_if(group_.instances, reaches));
+    // The primary's own sentinel is often out of reach too. Without the witnesses, the rest cannot agree that it is down.
+    return witnesses >= majority_of(group_.sentinels) ||
+           (witnesses > 0 && group_.ok_sentinels < group_.quorum + witnesses);
   }
 
   void expect_newer_data() {

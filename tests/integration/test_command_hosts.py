@@ -231,3 +231,20 @@ def test_init_sets_up_tls_and_asks_before_it_takes_over_a_node() -> None:
         assert first.run(STATE) == before
         files.sign("server")
         assert "Wrote /etc/holdfast/node.crt" in first.run(init)
+
+
+@pytest.mark.long
+def test_an_application_host_uses_two_groups() -> None:
+    with Machines("db1", "db2", "db3", "app", "c1", "c2", "c3") as machines:
+        members, application, caches = machines[:3], machines[3], machines[4:]
+        recommended.start(members, application)
+        for cache in caches:
+            cache.run("holdfast init member c1 c2 c3 --cache --group cache --password-file <(echo another-password)")
+        assert "another --port" in application.run("! holdfast init proxy c1 c2 c3")
+        status, text = on_terminal(application, "holdfast init proxy c1 c2 c3 --group cache --port 6380", "another-password")
+        assert status == 0 and "proxy-6380.app-password" in text, text
+        application.run("systemctl restart holdfast-proxy@6379; holdfast status --group cache --wait --timeout 120")
+        wait_sound(application)
+        assert "proxy on port 6380 reaches the primary" in application.run("holdfast doctor --group cache")
+        assert "OK" in application.run("redis-cli -p 6380 --user app --pass $(cat /etc/holdfast/proxy-6380.app-password) set tea green")
+        assert recommended.app_client(application).get("tea") is None

@@ -33,9 +33,16 @@ std::vector<ServiceFacts> examine_services(const std::vector<Service>& services)
   return all;
 }
 
+bool is_of_group(const Service& proxy, const Target& target) {
+  return proxy.config.value("proxy-group") == target.group &&
+         std::ranges::any_of(listed_members(proxy.config), [&](const std::string& host) {
+           return std::ranges::any_of(target.sentinels, [&](const Server& one) { return one.address.host == host; });
+         });
+}
+
 ConnectionFacts examine_connections(const GroupClient& client, const std::vector<ServiceFacts>& services,
                                     const Request& request) {
-  ConnectionFacts facts{.target = client.target()};
+  ConnectionFacts facts{.target = client.target(), .app_password_file = kAppPasswordFile};
   const auto probe = [&](const std::vector<Server>& servers) {
     for (Probe& one : client.probe(servers)) {
       if (one.server.role == Role::proxy) {
@@ -60,7 +67,8 @@ ConnectionFacts examine_connections(const GroupClient& client, const std::vector
   for (const ServiceFacts& own : services) {
     if (own.service.role != Role::proxy || !own.active || !request.host.empty()) continue;
     const Server proxy = proxy_server(own.service);
-    if (proxy.address.port == 0 || own.service.config.value("proxy-group") != facts.target.group) continue;
+    if (proxy.address.port == 0 || !is_of_group(own.service, facts.target)) continue;
+    facts.app_password_file = password_files_of(own.service).app;
     facts.proxies.push_back({own.service, {proxy}});
     configured.push_back(proxy);
   }
@@ -68,7 +76,8 @@ ConnectionFacts examine_connections(const GroupClient& client, const std::vector
   if (const Probe* best = best_view(facts.sentinels)) probe(further_servers(facts.target, *view_of(*best)));
   PosixFileSystem fs;
   const bool is_installed = request.host.empty() && !services.front().service.unit.empty();
-  if (is_installed) facts.app_passwords = config::read_passwords(fs, kAppPasswordFile).value_or(access::Passwords());
+  if (is_installed)
+    facts.app_passwords = config::read_passwords(fs, facts.app_password_file).value_or(access::Passwords());
   return facts;
 }
 

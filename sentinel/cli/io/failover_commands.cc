@@ -11,7 +11,7 @@ namespace holdfast::sentinel::cli {
 
 namespace {
 
-constexpr Seconds kWaitForOrder{10}, kWaitForPrimary{60};
+constexpr Seconds kWaitForOrder{10}, kWaitForPrimary{60}, kWaitForOthers{5};
 
 struct SeenGroup {
   Server sentinel;
@@ -86,6 +86,7 @@ Result<int> switchover_command(const Request& request) {
   if (!seen) return std::unexpected(seen.error());
   if (seen->primary().empty()) return fail("There is no primary to switch from. {}", seen->situation());
   std::vector<std::string> order = {"SENTINEL", "FAILOVER", seen->group.at("name"), "COORDINATED"};
+  std::string obstacle;  // of the named member
   if (!request.operands.empty()) {
     const auto member = member_named(seen->group, request.operands.front());
     if (!member) return std::unexpected(member.error());
@@ -97,12 +98,23 @@ Result<int> switchover_command(const Request& request) {
     const Json& node = member->at("node");
     if (node.value("ip", "").empty())
       return fail("{} has no known address. 'holdfast status' says why.", printable(name));
+    for (const Json& problem : member->at("problems")) {
+      if (problem.at("part") == "sentinel") continue;
+      obstacle += printable(trim(problem.value("cause", "") + " " + problem.value("next_step", ""))) + "\n";
+    }
     order.insert(order.end(), {"TO", node.value("ip", ""), std::to_string(node.value("port", 0))});
   }
   if (const auto sent = send_order(*client, seen->sentinel, order); !sent) {
-    return fail("{} stays the primary. {}", printable(seen->primary()), sent.error().text);
+    return fail("{} stays the primary. {}{}", printable(seen->primary()), obstacle, sent.error().text);
   }
-  return await_primary(*client, seen->primary());
+  const auto switched = await_primary(*client, seen->primary());
+  if (!switched || seen->group.at("health") != "healthy") return switched;
+  // The other members learn of the change a moment later, and the next command should not find them behind.
+  wait_until(kWaitForOthers, [&] {
+    const auto group = client->try_group();
+    return group && group->at("health") == "healthy";
+  });
+  return switched;
 }
 
 Result<int> recover_command(const Request& request) {
@@ -115,6 +127,13 @@ Result<int> recover_command(const Request& request) {
   if (recovery.is_null() && !seen->is_down()) {
     say("There is nothing to recover.");
     return 0;
+  }
+  if (recovery.is_null() && seen->group.value("isolated", false)) {
+    return fail(
+        "A recovery needs a majority of the sentinels, so nothing was changed. {}{}", seen->text("next_step"),
+        seen->group.value("joined", false)
+            ? "\nIf the other hosts are gone for good, replace them with 'holdfast init member', on the new hosts and on those that remain. Then run 'holdfast recover' again."
+            : "");
   }
   if (recovery.is_null())
     return fail("No recovery would help now, so nothing was changed. {}", seen->text("next_step"));

@@ -152,16 +152,18 @@ Probe GroupClient::send(const Server& server, const std::vector<std::string>& co
 Result<GroupView> GroupClient::view() const {
   const std::vector<Probe> probes = ask(target_.sentinels, {}, [&](const Probe& probe, bool late) {
     const auto view = late || probe.server == target_.sentinels.front() ? view_of(probe) : std::nullopt;
-    return view && is_informed(*view);
+    return view && (late ? is_informed(*view) : is_conclusive(*view));
   });
   const std::string& password_file = target_.for_sentinels.password_file;
   if (const Probe* best = best_view(probes)) {
     GroupView view{best->server, view_of(*best), ""};
     if (const Probe& own = probes.front(); best != &own && own.server.member.empty()) {
-      view.note = fmt::format(
-          "{} This is the view of {}.",
-          view_of(own) ? "The sentinel of this host reaches no majority." : explain(own, password_file).cause,
-          printable(best->server.member));
+      const auto own_view = view_of(own);
+      view.note = fmt::format("{} This is the view of {}.",
+                              !own_view                ? explain(own, password_file).cause
+                              : is_informed(*own_view) ? "The sentinel of this host does not reach the primary."
+                                                       : "The sentinel of this host reaches no majority.",
+                              printable(best->server.member));
     }
     return view;
   }

@@ -33,7 +33,8 @@ Result<PasswordSource> obtain_password(const Request& request, InitFacts& facts)
     facts.new_password = *passwords;
     return PasswordSource::file;
   }
-  if (facts.passwords.contains(kPasswordFile) && !request.ask_password) return PasswordSource::file;
+  if (facts.passwords.contains(password_files_to_init(request, facts).admin) && !request.ask_password)
+    return PasswordSource::file;
   const bool may_generate = request.command == Command::init_member;
   if (!request.generate_password) {
     if (!can_ask()) {
@@ -90,8 +91,10 @@ void find_used_ports(const Request& request, InitFacts& facts) {
 
 // Only the new list is contacted, because an unused config file may contain the samples' addresses.
 Result<> probe_other_nodes(const Request& request, InitFacts& facts) {
-  const auto installed = find_services({});
-  Target target = target_of(installed.value_or(std::vector<Service>()), request).value();
+  const PasswordFiles files = password_files_to_init(request, facts);
+  const auto installed =
+      files.are_shared() ? find_services({}).value_or(std::vector<Service>()) : services_to_init(request, facts);
+  Target target = target_of(installed, request).value();
   target.nodes.clear();
   for (const std::string& host : request.operands) {
     const bool is_own = request.command == Command::init_member && facts.own_names.contains(host);
@@ -99,7 +102,7 @@ Result<> probe_other_nodes(const Request& request, InitFacts& facts) {
       target.nodes.push_back({host, Role::node, {host, kNodePort}});
   }
   const auto client =
-      GroupClient::open(target, facts.new_password.empty() ? facts.passwords[kPasswordFile] : facts.new_password);
+      GroupClient::open(target, facts.new_password.empty() ? facts.passwords[files.admin] : facts.new_password);
   if (!client) return std::unexpected(client.error());
   facts.other_nodes = client->probe(target.nodes);
   return {};
@@ -172,7 +175,7 @@ void report_result(const InitPlan& plan, const InitFacts& facts, PasswordSource 
   const Service& last = plan.services.back();
   if (last.role == Role::proxy) {
     say("\nApplications connect to redis://{}:PASSWORD@127.0.0.1:{}, with the password in {}.", kAppUser,
-        last.member_port(), kAppPasswordFile);
+        last.member_port(), password_files_of(last).app);
   } else {
     say("\nThis host is a member of {} with {}. 'holdfast status --wait' returns once the group is complete.",
         printable(last.config.value("group-name")),
@@ -189,9 +192,9 @@ Result<int> init_command(const Request& request) {
   Result<> step = installer->read_host(facts);
   if (step) step = read_tls_files(request, facts);
   if (!step) return std::unexpected(step.error());
+  locate_members(request, facts);
   const auto source = obtain_password(request, facts);
   if (!source) return std::unexpected(source.error());
-  locate_members(request, facts);
   find_used_ports(request, facts);
   observe_group(request, facts);
   step = probe_other_nodes(request, facts);

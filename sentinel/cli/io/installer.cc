@@ -40,7 +40,8 @@ std::unexpected<Error> file_error(std::string_view verb, const std::string& path
 
 bool concerns_init(const std::string& path) {
   const std::string_view name = std::string_view(path).substr(path.rfind('/') + 1);
-  return name == "6379.conf" || name == "26379.conf" || (name.starts_with("proxy-") && name.ends_with(".conf")) ||
+  return name == "6379.conf" || name == "26379.conf" ||
+         (name.starts_with("proxy-") && (name.ends_with(".conf") || name.ends_with("password"))) ||
          path == kPasswordFile || path == kAppPasswordFile || path == kHttpPasswordFile || path == kCertificateFile ||
          path == kKeyFile || path == kAuthorityFile;
 }

@@ -98,6 +98,17 @@ TEST(CliProbe, PrefersASentinelThatReachesAMajority) {
   EXPECT_EQ(best_view(probes), &probes[1]);
 }
 
+TEST(CliProbe, PrefersASentinelThatReachesThePrimary) {
+  std::vector probes = {sentinel_with_view("db1", false), sentinel_with_view("db2", false)};
+  Json view = *view_of(probes[0]);
+  view["groups"][0]["members"][0]["role"] = "primary";
+  view["groups"][0]["members"][0]["node"]["health"] = "down";
+  probes[0].replies[0].text = view.dump();
+  EXPECT_EQ(best_view(probes), &probes[1]);
+  probes[1].replies[0].text = view.dump();
+  EXPECT_EQ(best_view(probes), &probes[0]);
+}
+
 TEST(CliDoctor, EachFaultNamesTheMemberAndANextStep) {
   ConnectionFacts facts;
   facts.target.for_sentinels.password_file = "/pw";
@@ -142,6 +153,8 @@ TEST(CliDoctor, MembersMustShareAPasswordForApplications) {
   EXPECT_THAT(problems(diagnose_group(facts)), IsEmpty());
   facts.nodes.push_back(node("db3", {{.text = "b"}}));
   EXPECT_THAT(problems(diagnose_group(facts)), ElementsAre(HasSubstr("different passwords on db1 and db3")));
+  facts.nodes.back().replies[1] = {};
+  EXPECT_THAT(problems(diagnose_group(facts)), ElementsAre(HasSubstr("db3 has no user 'app'")));
 }
 
 TEST(CliDoctor, AProxyMustServeWhileTheGroupDoes) {

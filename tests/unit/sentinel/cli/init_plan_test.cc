@@ -246,6 +246,34 @@ TEST_F(CliInit, AProxyAvoidsTheNodesPortAndIsReloadedForNewNames) {
   EXPECT_THAT(actions(plan("init proxy db2 db3 db4")), ElementsAre("reload holdfast-proxy@7379"));
 }
 
+TEST_F(CliInit, TheProxyOfASecondGroupLeavesTheFirstAlone) {
+  apply("init proxy db2 db3 db4");
+  EXPECT_THAT(plan("init proxy c1 c2 c3").concerns, ElementsAre(HasSubstr("another --port")));
+  EXPECT_THAT(refusal("init proxy c1 c2 c3 --group cache"), HasSubstr("another --port"));
+  facts.new_password = {"other"};
+  EXPECT_THAT(refusal("init member db1 c2 c3"), HasSubstr("holdfast-proxy@6379 serves other members"));
+  const InitPlan second = plan("init proxy c1 c2 c3 --port 6380");
+  EXPECT_THAT(second.concerns, IsEmpty());
+  EXPECT_THAT(second.files, testing::Each(testing::Key(testing::StartsWith("/etc/holdfast/proxy-6380."))));
+  EXPECT_EQ(second.files.at("/etc/holdfast/proxy-6380.password"), "other\n");
+  apply("init proxy c1 c2 c3 --port 6380");
+  EXPECT_THAT(plan("init proxy c1 c2 c3").files, IsEmpty());
+  EXPECT_THAT(actions(plan("init proxy c1 c2 c4")), ElementsAre("reload holdfast-proxy@6380"));
+}
+
+TEST_F(CliInit, AnOlderMemberGetsTheAppUserButNotWhileMembersChange) {
+  apply("init member db1 db2 db3");
+  ConfigText older(facts.files[kNodeConf]);
+  older.remove("user");
+  facts.files[kNodeConf] = older.text();
+  EXPECT_THAT(plan("init member db1 db2 db3").files, IsEmpty()) << "no member has that user";
+  facts.other_nodes = {node_with_app_password("app")};
+  EXPECT_THAT(plan("init member db1 db2 db3").files.at(kNodeConf), HasSubstr(access::hash_of("app")));
+  const InitPlan replacing = plan("init member db1 db2 db4");
+  EXPECT_THAT(actions(replacing), ElementsAre("restart holdfast-sentinel@26379"));
+  EXPECT_THAT(replacing.warnings, ElementsAre(HasSubstr("has no user 'app'")));
+}
+
 TEST_F(CliInit, APortInUseIsAnError) {
   facts.used_ports = {6379};
   EXPECT_THAT(refusal("init member db1 db2 db3"), HasSubstr("The node needs port 6379"));

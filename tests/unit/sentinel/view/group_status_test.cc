@@ -150,6 +150,10 @@ TEST(Headline, APrimaryThatOnlyThisSentinelMisses) {
   expect_headline(group, Health::down, Recovers::by_itself, "a replica will take over");
   group.since_last_ok_ping = Seconds(10);
   expect_headline(group, Health::down, Recovers::unknown, "The other sentinels still reach it");
+  group.lose_sentinel(3);
+  expect_headline(group, Health::down, Recovers::unknown, "The other sentinels still reach it");
+  group.lose_sentinel(2);  // What it has last seen no longer counts.
+  expect_headline(group, Health::down, Recovers::unknown, "takes no writes");
 }
 
 TEST(Headline, AnIsolatedSentinelVouchesOnlyForWhatTheNodesShow) {
@@ -308,7 +312,7 @@ TEST(History, ListsOnlyChangesOfPrimary) {
                    {.epoch = 70, .from = db1, .to = db2, .cause = "crash"}};
   std::vector<std::string> texts;
   for (const PrimaryChange& change : group.view().history) texts.push_back(describe(change));
-  EXPECT_THAT(texts, ElementsAre("db1 replaced db2 in a planned switchover. Writes paused for 20 ms.",
+  EXPECT_THAT(texts, ElementsAre("db1 replaced db2 in a switchover. Writes paused for 20 ms.",
                                  "db2 replaced db1, which was down.", "db1 became the first primary."));
 }
 
