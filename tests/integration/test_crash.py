@@ -213,7 +213,7 @@ class Life:
         before = client.info("persistence")["aof_rewrites"]
         client.config_set("appendonly", "yes")
         self.wait(in_place)
-        numbers = self.numbers()
+        numbers = [worker.sent for worker in self.workers]  # A reply that was sent earlier may not have been read yet.
         self.wait(lambda: all(worker.acked > number for worker, number in zip(self.workers, numbers)))
         self.promised = True
 

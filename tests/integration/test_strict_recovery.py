@@ -119,7 +119,7 @@ def test_a_majority_recovers_after_the_timeout_and_later_data_is_kept(space: Wor
                 client.config_set("appendfsync", "no")
         writer.wait_write(time.time() + 2.5)
         group.cut_power(group.machines)
-        only_there = late.node.written() - set().union(*(machine.node.written() for machine in others))
+        only_there = late.node.written() - set().union(*(machine.node.written("*.aof*") for machine in others))  # and their journals
         acknowledged = set(writer.acknowledged)
         group.boot(others)
         waiting = "The group recovers by itself when the other voters are back, or in "

@@ -60,9 +60,9 @@ class PoweredMember(Member):
         self.boot_id.write_text(str(int(self.boot_id.read_text()) + 1))
         return synced
 
-    def written(self) -> set[int]:
+    def written(self, files: str = "*.aof") -> set[int]:
         found: set[int] = set()
-        for path in self.folder.glob("appendonlydir/*.aof"):
+        for path in self.folder.glob(f"appendonlydir/{files}"):
             with contextlib.suppress(FileNotFoundError):
                 found |= set(map(int, KEY.findall(path.read_bytes())))
         return found
