@@ -51,6 +51,11 @@ Service local_node(const InitFacts& facts) {
   return with_present_config(installed_service(Role::node, std::to_string(kNodePort)), facts);
 }
 
+bool uses_tls_files(const Service& service, const InitFacts& facts) {
+  const UnitState state = found_in(facts.units, service.unit);
+  return (state.active || state.enabled) && service.config.value("tls-cert-file") == kCertificateFile;
+}
+
 std::vector<Service> recommended_proxies(const InitFacts& facts) {
   const std::string prefix = fmt::format("{}/proxy-", kConfigDirectory), suffix = ".conf";
   std::vector<Service> proxies;
@@ -266,8 +271,11 @@ class Planner {
       return {};
     }
     const std::string cause = fmt::format("The user '{}' has another password on {}", kAppUser, other->server.member);
-    const std::string remedy = fmt::format("Copy {} and {} from there, give them to the user {}, and run init again.",
-                                           files_.app, files_.http, kServiceUser);
+    const std::string remedy = fmt::format(
+        "Copy {} and {} from there{}, give them to the user {}, and run init again. If you have created '{}' yourself, put its password in {} instead.",
+        kAppPasswordFile, kHttpPasswordFile,
+        files_.are_shared() ? "" : fmt::format(" to {} and {}", files_.app, files_.http), kServiceUser, kAppUser,
+        files_.app);
     if (!is_member()) {
       plan_.warnings.push_back(fmt::format("{}. {}", cause, remedy));
     } else if (is_derived) {
@@ -326,10 +334,24 @@ class Planner {
   // The files of 0.5.0 have no user for applications. Adding it restarts the node, which must not happen while members change.
   void add_missing_app_user(ConfigText& node, const Service& present) {
     if (!node.all({"user", kAppUser}).empty() || node.has("aclfile")) return;
-    if (!plan_.files.contains(files_.app) && !members_accept(app_passwords_)) return;  // The user has removed it.
+    const bool was_removed = has_app_user_comment(node);
+    if (was_removed && !plan_.files.contains(files_.app) && !members_accept(app_passwords_)) return;
     if (std::ranges::is_permutation(listed_members(present.config), request_.operands)) return declare_app_user(node);
     plan_.warnings.push_back(fmt::format(
         "This member has no user '{}'. To add it, run this command again once the group is complete.", kAppUser));
+  }
+
+  // A user that was created with ACL SETUSER is in no file, and may have fewer permissions than the one that init declares.
+  void check_custom_app_user(const Service& present, const Service& wanted) {
+    if (wanted.config.all({"user", kAppUser}).empty()) return;
+    if (is_recommended(present) && !present.config.all({"user", kAppUser}).empty()) return;
+    std::vector<Probe> nodes = facts_.other_nodes;
+    if (facts_.own_node) nodes.push_back(*facts_.own_node);
+    const auto custom = std::ranges::find_if(nodes, has_custom_app_user);
+    if (custom == nodes.end()) return;
+    concern(
+        "The user '{0}' has its own permissions on {1}. On this member, it would get all keys and all but the administrative commands. To keep its permissions, declare it with a 'user {0}' line in {2}{3}.",
+        kAppUser, custom->server.member, wanted.config_file, is_new() ? " after init, and restart the node" : " first");
   }
 
   void plan_service(const Service& present) {
@@ -339,6 +361,7 @@ class Planner {
     if (request_.has_tls() || inherits_tls(wanted)) enable_tls(wanted.config, wanted.role);
     if (wanted.role == Role::node) {
       add_missing_app_user(wanted.config, present);
+      check_custom_app_user(present, wanted);
       set_app_passwords(wanted.config, app_passwords_);
     }
     const bool changes = wanted.config.text() != present.config.text();
@@ -395,6 +418,24 @@ class Planner {
            plan_.services.back().config.enables("tls-replication") != present_.back().config.enables("tls-replication");
   }
 
+  bool replaces_tls_files() const {
+    return std::ranges::any_of(facts_.tls_files, [&](const auto& file) {
+      return plan_.files.contains(file.first) && facts_.files.contains(file.first);
+    });
+  }
+
+  // Returns whether a proxy's new TLS files replace those of another service on this host.
+  bool check_shared_tls_files() {
+    if (is_member() || !replaces_tls_files()) return false;
+    std::vector<std::string> units;
+    if (node_uses_tls_files(facts_)) units.push_back(local_node(facts_).unit);
+    for (const Service& proxy : recommended_proxies(facts_)) {
+      if (proxy.unit != present_.back().unit && uses_tls_files(proxy, facts_)) units.push_back(proxy.unit);
+    }
+    if (!units.empty()) concern("The new TLS files also apply to {}.", fmt::join(units, " and "));
+    return !units.empty();
+  }
+
   void save_tls_files() {
     for (const auto& [path, text] : facts_.tls_files) {
       if (!plan_.files.contains(path) || !facts_.files.contains(path)) continue;
@@ -406,7 +447,10 @@ class Planner {
   void check_other_nodes() {
     const std::vector<Probe>& nodes = facts_.other_nodes;
     const auto accepting = std::ranges::find(nodes, Fault::none, &Probe::fault);
-    const bool blames_this_host = accepting == nodes.end() && changes_credentials();
+    const bool is_shut_out = std::ranges::find(nodes, Fault::closed, &Probe::fault) != nodes.end();
+    // One member that rejects a renewed certificate is enough, because it may be the primary.
+    const bool renews = replaces_tls_files() && present_.back().config.enables("tls-replication");
+    const bool blames_this_host = (accepting == nodes.end() && changes_credentials()) || (renews && is_shut_out);
     for (const Probe& node : nodes) {
       if (node.fault != Fault::wrong_password && node.fault != Fault::closed) continue;
       const Explanation trouble = explain(node, "");
@@ -414,7 +458,7 @@ class Planner {
           .push_back(trouble.cause + " " +
                      (node.fault == Fault::closed ? trouble.next_step : "All hosts need the same one."));
     }
-    if (blames_this_host && std::ranges::find(nodes, Fault::closed, &Probe::fault) != nodes.end()) save_tls_files();
+    if (check_shared_tls_files() || (blames_this_host && is_shut_out)) save_tls_files();
     if (accepting != nodes.end() && is_member() && is_new() && is_strict(*accepting) == request_.cache) {
       concern("{} is {}a cache, and all members must be alike. {} --cache.", accepting->server.member,
               request_.cache ? "not " : "", request_.cache ? "Leave out" : "Add");
@@ -460,6 +504,8 @@ bool retires_host(const Request& request, const InitFacts& facts) {
   return request.command == Command::init_member && is_recommended(sentinel) &&
          lists_this_host(listed_members(sentinel.config), facts) && !lists_this_host(request.operands, facts);
 }
+
+bool node_uses_tls_files(const InitFacts& facts) { return uses_tls_files(local_node(facts), facts); }
 
 Result<InitPlan> plan_init(const Request& request, const InitFacts& facts) { return Planner(request, facts).plan(); }
 

@@ -33,6 +33,7 @@ struct InitFacts {
   access::Passwords new_password;                // from the user; empty if the installed one stays
   std::map<std::string, std::string> tls_files;  // the contents of the given files, by the paths of their copies
   std::vector<Probe> other_nodes;                // asked with the password that this host will have
+  std::optional<Probe> own_node;                 // likewise, if it runs and its file declares no user for applications
   bool group_serves = false;
   std::optional<std::string> stop_obstacle;  // why no host of a serving group may be stopped now
 };
@@ -57,6 +58,8 @@ std::vector<Service> services_to_init(const Request& request, const InitFacts& f
 PasswordFiles password_files_to_init(const Request& request, const InitFacts& facts);
 // Returns whether the request removes this host from its group.
 bool retires_host(const Request& request, const InitFacts& facts);
+// Returns whether this host's node is in use, and reads the TLS files that init writes.
+bool node_uses_tls_files(const InitFacts& facts);
 
 Result<InitPlan> plan_init(const Request& request, const InitFacts& facts);
 

@@ -128,6 +128,16 @@ bool lacks_app_user(const Probe& node) {
   return node.fault == Fault::none && node.replies.size() >= 2 && !node.replies[1].is_error() && !app_hashes(node);
 }
 
+bool has_custom_app_user(const Probe& node) {
+  if (!app_hashes(node)) return false;
+  const std::vector<resp::Reply>& fields = node.replies[1].items;
+  for (size_t i = 0; i + 1 < fields.size(); i += 2) {
+    const std::string &name = fields[i].text, &rules = fields[i + 1].text;
+    if ((name == "keys" && rules != kAppKeys) || (name == "commands" && rules != kAppCommands)) return true;
+  }
+  return false;
+}
+
 bool accepts_app_password(const Probe& node, const access::Passwords& passwords) {
   const auto hashes = app_hashes(node);
   return hashes &&

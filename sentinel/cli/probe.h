@@ -54,6 +54,8 @@ bool is_strict(const Probe& node);
 // Returns the password hashes of the applications' user, or nothing if the node has not shown such a user.
 std::optional<std::vector<std::string>> app_hashes(const Probe& node);
 bool lacks_app_user(const Probe& node);
+// Returns whether the node has such a user, with other keys or commands than init gives it.
+bool has_custom_app_user(const Probe& node);
 bool accepts_app_password(const Probe& node, const access::Passwords& passwords);  // any one of them
 
 // Returns whether the view comes from a sentinel that reaches a majority.

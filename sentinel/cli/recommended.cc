@@ -22,7 +22,7 @@ namespace {
 constexpr std::string_view kAppUserLines = R"(
 # The user for applications. It cannot administer the group, or publish on the sentinels' channel __sentinel__:hello.
 # "holdfast init" takes its password hashes from /etc/holdfast/app-password.
-user app on ~* resetchannels &[^_]* &_[^_]* &__[^s]* &__s[^e]* &__se[^n]* +@all -@admin -migrate +role +lastsave +client|list (allchannels +psubscribe)
+user app on {} resetchannels &[^_]* &_[^_]* &__[^s]* &__s[^e]* &__se[^n]* {} (allchannels +psubscribe)
 )";
 
 // Removes the comment signs from the directives that follow the sample's last sentences.
@@ -108,7 +108,11 @@ void enable_tls(ConfigText& config, Role role) {
   config.set("tls-replication", {"yes"});
 }
 
-void declare_app_user(ConfigText& node) { node.append(kAppUserLines); }
+void declare_app_user(ConfigText& node) { node.append(fmt::format(kAppUserLines, kAppKeys, kAppCommands)); }
+
+bool has_app_user_comment(const ConfigText& node) {
+  return node.text().contains(kAppUserLines.substr(0, kAppUserLines.find('.')));
+}
 
 void set_app_passwords(ConfigText& node, const access::Passwords& passwords) {
   const std::vector<config::Words> lines = node.all({"user", kAppUser});

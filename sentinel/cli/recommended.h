@@ -19,6 +19,8 @@ inline constexpr const char* kKeyFile = "/etc/holdfast/node.key";
 inline constexpr const char* kAuthorityFile = "/etc/holdfast/ca.crt";
 inline constexpr const char* kBackupSettingsFile = "/etc/holdfast/backup-6379.env";
 inline constexpr const char* kAppUser = "app";
+inline constexpr const char* kAppKeys = "~*";
+inline constexpr const char* kAppCommands = "+@all -@admin -migrate +role +lastsave +client|list";
 
 struct PasswordFiles {
   std::string admin = kPasswordFile, app = kAppPasswordFile, http = kHttpPasswordFile;
@@ -39,6 +41,8 @@ void set_members(ConfigText& config, Role role, const std::vector<std::string>& 
 void enable_tls(ConfigText& config, Role role);
 
 void declare_app_user(ConfigText& node);
+// Returns whether the file has the comment that comes with that declaration, and stays if only the directive is removed.
+bool has_app_user_comment(const ConfigText& node);
 // Replaces the password hashes of the applications' user, if the file declares it, and keeps its other rules.
 void set_app_passwords(ConfigText& node, const access::Passwords& passwords);
 

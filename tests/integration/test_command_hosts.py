@@ -104,6 +104,13 @@ def test_the_troubles_of_a_running_group_are_explained() -> None:
         db2.run("chown holdfast: /etc/holdfast/password")
         assert "with sudo" in db2.run("! setpriv --reuid nobody --regid nogroup --clear-groups holdfast status")
 
+        # A password that changes while status runs
+        application.run("echo wrong >pw; holdfast status --watch --password-file pw >watch.txt 2>&1 & echo $! >watch.pid")
+        poll(lambda: "reject" in application.run("cat watch.txt", check=False), 30, "the watch reports the wrong password", 0.2)
+        application.run("cat /etc/holdfast/password >pw")
+        poll(lambda: "healthy" in application.run("cat watch.txt"), 30, "the watch uses the new password", 0.2)
+        application.run("kill $(cat watch.pid)")
+
         # The files of a pod of the chart
         application.run("""
             systemctl disable --now holdfast-proxy@6379
@@ -168,6 +175,13 @@ def test_the_user_for_applications_works_but_cannot_administer() -> None:
             assert "Reloaded holdfast-proxy@6379" in application.run("holdfast init proxy db1 db2")
         assert "PONG" in application.run("redis-cli --user app --pass next ping")
 
+        # A replica whose file has never declared the user, and which alone has one with fewer permissions
+        members[0].run("""
+            holdfast switchover db2; holdfast status --wait --timeout 120
+            sed -i '/^user app/d; /^# The user for applications/d' /etc/holdfast/6379.conf
+            redis-cli -a "$(cat /etc/holdfast/password)" acl setuser app -flushall""")
+        assert "has its own permissions on db1" in members[0].run(f"! {INIT}")
+
 
 def test_new_names_add_and_remove_a_member() -> None:
     with Machines("db1", "db2", "db3", "db4", "app") as (*members, new, application):
@@ -227,6 +241,7 @@ def test_init_sets_up_tls_and_asks_before_it_takes_over_a_node() -> None:
         Certificates(files.folder, "other")
         before = first.run(STATE)
         assert "The members would reject server.crt" in first.run(f"! {init} --yes")
+        assert "shares the member's TLS files" in first.run(f"! {init.replace('member', 'proxy')} --yes")
         assert "add --yes" in first.run(f"! {init.replace('ca.crt', 'other.crt')}")
         assert first.run(STATE) == before
         files.sign("server")
@@ -248,3 +263,5 @@ def test_an_application_host_uses_two_groups() -> None:
         assert "proxy on port 6380 reaches the primary" in application.run("holdfast doctor --group cache")
         assert "OK" in application.run("redis-cli -p 6380 --user app --pass $(cat /etc/holdfast/proxy-6380.app-password) set tea green")
         assert recommended.app_client(application).get("tea") is None
+        application.run("echo wrong >/etc/holdfast/proxy-6380.app-password")
+        assert "rejects a password in" in application.run("holdfast doctor --config /etc/holdfast/proxy-6380.conf", check=False)

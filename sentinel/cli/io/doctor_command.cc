@@ -75,8 +75,11 @@ ConnectionFacts examine_connections(const GroupClient& client, const std::vector
   probe(configured);
   if (const Probe* best = best_view(facts.sentinels)) probe(further_servers(facts.target, *view_of(*best)));
   PosixFileSystem fs;
-  const bool is_installed = request.host.empty() && !services.front().service.unit.empty();
-  if (is_installed)
+  if (!request.host.empty()) return facts;
+  const Service& first = services.front().service;
+  const bool names_second_proxy = !request.config.empty() && !password_files_of(first).are_shared();
+  if (names_second_proxy) facts.app_password_file = password_files_of(first).app;
+  if (names_second_proxy || !first.unit.empty())
     facts.app_passwords = config::read_passwords(fs, facts.app_password_file).value_or(access::Passwords());
   return facts;
 }

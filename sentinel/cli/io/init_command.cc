@@ -64,8 +64,13 @@ Result<> read_tls_files(const Request& request, InitFacts& facts) {
     if (!text) return fail("Cannot read a TLS file: {}.", printable(text.error().text));
     facts.tls_files[copy] = *text;
   }
-  if (!request.has_tls() || request.command != Command::init_member) return {};
-  return check_member_certificate(target_of({}, request).value().tls.value());
+  const bool is_member = request.command == Command::init_member;
+  if (!request.has_tls() || (!is_member && !node_uses_tls_files(facts))) return {};
+  auto checked = check_member_certificate(target_of({}, request).value().tls.value());
+  if (checked || is_member) return checked;
+  return fail(
+      "This host is a member, and its proxy shares the member's TLS files. To keep those, leave out the --tls options.\n{}",
+      checked.error().text);
 }
 
 void locate_members(const Request& request, InitFacts& facts) {
@@ -105,6 +110,12 @@ Result<> probe_other_nodes(const Request& request, InitFacts& facts) {
       GroupClient::open(target, facts.new_password.empty() ? facts.passwords[files.admin] : facts.new_password);
   if (!client) return std::unexpected(client.error());
   facts.other_nodes = client->probe(target.nodes);
+  const Service node = services_to_init(request, facts).back();
+  const auto own = std::ranges::find_first_of(request.operands, facts.own_names);
+  if (node.role == Role::node && own != request.operands.end() && facts.units[node.unit].active &&
+      node.config.all({"user", kAppUser}).empty()) {
+    facts.own_node = client->probe(std::vector<Server>{{*own, Role::node, {*own, kNodePort}}}).at(0);
+  }
   return {};
 }
 

@@ -39,6 +39,12 @@ Result<StatusAnswer> answer_from(const GroupClient& client, const GroupView& vie
   return StatusAnswer{view.note.empty() ? text : text + "\n" + view.note + "\n", exit_status};
 }
 
+// Reads the password and TLS files again, because they may change while the command runs. Keeps the old ones if that fails.
+const GroupClient& refreshed(GroupClient& client) {
+  if (auto reopened = GroupClient::open(client.target())) client = *std::move(reopened);
+  return client;
+}
+
 Result<StatusAnswer> current_answer(const GroupClient& client, bool json) {
   const auto view = client.view();
   if (!view) return std::unexpected(view.error());
@@ -60,12 +66,12 @@ std::optional<std::string> stop_obstacle_in(const Result<GroupView>& view) {
   return std::nullopt;
 }
 
-Result<int> wait_for_spare_host(const GroupClient& client, const Request& request) {
+Result<int> wait_for_spare_host(GroupClient& client, const Request& request) {
   Result<GroupView> view;
   std::string reported;
   Instant next_report{};
   const bool may_stop = wait_until(Seconds(request.timeout_seconds), [&] {
-    view = client.view();
+    view = refreshed(client).view();
     const auto obstacle = stop_obstacle_in(view);
     // A reason may contain a number that keeps changing.
     if (const Instant now = SystemClock().now(); obstacle && *obstacle != reported && now >= next_report) {
@@ -85,12 +91,12 @@ Result<int> wait_for_spare_host(const GroupClient& client, const Request& reques
 }  // namespace
 
 Result<int> status_command(const Request& request) {
-  const auto client = GroupClient::open(request);
+  auto client = GroupClient::open(request);
   if (!client) return std::unexpected(client.error());
   if (request.wait) return wait_for_spare_host(*client, request);
   if (request.watch) {
     return watch_status(
-        event_loop(), [&] { return current_answer(*client, request.json); }, request.json, kUnknownHealth);
+        event_loop(), [&] { return current_answer(refreshed(*client), request.json); }, request.json, kUnknownHealth);
   }
   const auto answer = current_answer(*client, request.json);
   if (!answer) return std::unexpected(answer.error());

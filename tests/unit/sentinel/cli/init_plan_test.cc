@@ -304,7 +304,76 @@ TEST_F(CliInit, ACertificateThatTheMembersRejectNeedsConsentAndTheOldOneIsSaved)
   EXPECT_THAT(plan(with_tls).concerns, ElementsAre(HasSubstr("db2 has ended"), HasSubstr("node.crt will be replaced")));
   EXPECT_EQ(plan(with_tls).files.at("/etc/holdfast/node.crt.before-init"), "c");
   facts.other_nodes.push_back(other_node(Fault::none));
+  EXPECT_THAT(plan(with_tls).concerns, ElementsAre(HasSubstr("db2 has ended"), HasSubstr("node.crt will be replaced")));
+  facts.other_nodes = {other_node(Fault::none), other_node(Fault::refused)};
   EXPECT_THAT(plan(with_tls).concerns, IsEmpty());
+}
+
+TEST_F(CliInit, AProxyAsksIfOneMemberRejectsItsRenewedCertificate) {
+  const std::string with_tls = "init proxy db2 db3 db4 --tls-cert c --tls-key k --tls-ca a";
+  facts.tls_files = {{kCertificateFile, "c"}, {kKeyFile, "k"}, {kAuthorityFile, "a"}};
+  facts.other_nodes = {other_node(Fault::closed), other_node(Fault::none)};
+  EXPECT_THAT(plan(with_tls).concerns, IsEmpty()) << "a member may be without TLS so far";
+  apply(with_tls);
+  facts.tls_files[kCertificateFile] = "renewed";
+  EXPECT_THAT(plan(with_tls).concerns, ElementsAre(HasSubstr("db2 has ended"), HasSubstr("node.crt will be replaced")));
+  EXPECT_EQ(plan(with_tls).files.at("/etc/holdfast/node.crt.before-init"), "c");
+  facts.other_nodes = {other_node(Fault::none)};
+  EXPECT_THAT(plan(with_tls).concerns, IsEmpty());
+}
+
+TEST_F(CliInit, AProxyAsksBeforeItReplacesTheTlsFilesOfAMember) {
+  const std::string options = " db1 db2 db3 --tls-cert c --tls-key k --tls-ca a";
+  facts.tls_files = {{kCertificateFile, "c"}, {kKeyFile, "k"}, {kAuthorityFile, "a"}};
+  EXPECT_FALSE(node_uses_tls_files(facts));
+  apply("init member" + options);
+  EXPECT_TRUE(node_uses_tls_files(facts));
+  EXPECT_THAT(plan("init proxy" + options).concerns, IsEmpty());
+  facts.tls_files[kCertificateFile] = "another";
+  const InitPlan next = plan("init proxy" + options);
+  EXPECT_THAT(next.concerns,
+              ElementsAre(HasSubstr("also apply to holdfast-node@6379"), HasSubstr("node.crt will be replaced")));
+  EXPECT_EQ(next.files.at("/etc/holdfast/node.crt.before-init"), "c");
+}
+
+TEST_F(CliInit, AnOlderMemberGetsTheAppUserAlthoughItsPasswordFileExists) {
+  apply("init member db1 db2 db3");
+  std::string& text = facts.files[kNodeConf];
+  text.erase(text.find("# The user for applications"));
+  EXPECT_THAT(plan("init member db1 db2 db3").files.at(kNodeConf), HasSubstr(access::hash_of("app")));
+  EXPECT_THAT(plan("init member db1 db2 db3").concerns, IsEmpty());
+}
+
+TEST_F(CliInit, WideningAnExistingAppUserNeedsConsent) {
+  const auto node_with = [](const char* keys, const char* commands) {
+    Probe node = node_with_app_password("app");
+    for (const char* word : {"keys", keys, "commands", commands}) node.replies[1].items.push_back({.text = word});
+    return node;
+  };
+  const std::string line = "init member db1 db2 db3";
+  const auto asks = ElementsAre(HasSubstr("has its own permissions on db2"));
+  facts.other_nodes = {node_with("~shop:*", kAppCommands)};
+  EXPECT_THAT(plan(line).concerns, asks);
+  apply(line);
+  std::string& text = facts.files[kNodeConf];
+  text.erase(text.find("# The user for applications"));
+  EXPECT_THAT(plan(line).concerns, asks);
+  facts.other_nodes = {node_with(kAppKeys, kAppCommands)};
+  EXPECT_THAT(plan(line).concerns, IsEmpty());
+  facts.own_node = node_with(kAppKeys, "-@all +@read");
+  EXPECT_THAT(plan(line).concerns, asks);
+  text += "user app on ~* +@read\n";
+  EXPECT_THAT(plan(line).concerns, IsEmpty());
+  EXPECT_THAT(plan(line).files.at(kNodeConf), HasSubstr("user app on ~* +@read "));
+}
+
+TEST_F(CliInit, TheProxyOfASecondGroupIsToldWhereToPutThePasswordFiles) {
+  apply("init proxy db2 db3 db4");
+  facts.other_nodes = {node_with_app_password("chosen")};
+  EXPECT_THAT(plan("init proxy c1 c2 c3 --port 6380").warnings,
+              testing::Contains(testing::AllOf(
+                  HasSubstr("/etc/holdfast/http-password from there to /etc/holdfast/proxy-6380.app-password"),
+                  HasSubstr("put its password in /etc/holdfast/proxy-6380.app-password"))));
 }
 
 TEST_F(CliInit, TheBackupsAndTheProxyOfAMemberFollowItToTls) {
