@@ -159,7 +159,16 @@ class Instance(Member):
     def insist(self, *words):
         """Repeats a command until it is accepted, as an operator would."""
         self.note(" ".join(map(str, words)))
-        return poll(lambda: [self.call(*words)], 60, f"{self} accepts {' '.join(map(str, words))}", 0.1)[0]
+
+        def accepted() -> list:
+            try:
+                return [self.call(*words)]
+            except Refused as error:
+                if "which this node does not save" not in str(error):
+                    raise
+                return ["OK"]  # A cache has rewritten its file, but has no place for the ledger's settings.
+
+        return poll(accepted, 60, f"{self} accepts {' '.join(map(str, words))}", 0.1)[0]
 
     def info(self, section="replication"):
         lines = self.pipeline([("INFO", section)], 2)[0].splitlines()
