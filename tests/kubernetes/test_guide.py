@@ -67,6 +67,12 @@ def test_the_life_of_a_release(shell):
     )
 
 
+def test_the_holdfast_command_works_in_a_pod(shell: Callable[..., None]) -> None:
+    holdfast = "kubectl exec shop-holdfast-0 -- holdfast"
+    shell(*commands("Install"), f"{holdfast} status --wait --timeout 120", f"{holdfast} switchover",
+          f"{holdfast} status --wait --timeout 120", f"{holdfast} doctor")
+
+
 def test_rotating_the_password_in_a_shared_secret(shell: Callable[..., None], namespace: Namespace) -> None:
     namespace.add_secret("shared", {"password": "first"})
     add, remove = commands("Rotate the password in your own Secret")

@@ -131,7 +131,8 @@ def _start_runtime():
             tag = json.load(archive.extractfile("manifest.json"))[0]["RepoTags"][0]
         _ctr("images", "tag", "--force", tag if "/" in tag else f"docker.io/library/{tag}", name)
     else:
-        programs = [*(BIN / server for server in SERVERS), ROOT / "deploy/backup/holdfast-backup", *(f"/usr/bin/{tool}" for tool in TOOLS)]
+        programs = [*(BIN / program for program in (*SERVERS, "holdfast")), ROOT / "deploy/backup/holdfast-backup",
+                    *(f"/usr/bin/{tool}" for tool in TOOLS)]
         _ctr("images", "import", "-", stdin=image_of(name, programs))
     for tag, variable in ((PREVIOUS_TAG, "HOLDFAST_PREVIOUS_BIN"), (V0_4_TAG, "HOLDFAST_0_4_BIN")):
         if directory := os.environ.get(variable):
