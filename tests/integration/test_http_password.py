@@ -106,6 +106,8 @@ def test_a_browser_that_has_logged_in_keeps_its_page_live(shared: Protected) -> 
         assert not shows_limit()
         node.cli("CONFIG", "SET", "maxmemory", "777mb")
         poll(shows_limit, 20, "the page shows the new limit")
+        node.cli("CONFIG", "SET", "maxmemory", "0")  # Other tests share this node.
+        poll(lambda: not shows_limit(), 20, "the page shows that the limit is gone")
         assert not [entry for entry in page.get_log("browser") if entry["level"] == "SEVERE"]
 
 
