@@ -18,14 +18,15 @@
 
 namespace holdfast::node::sites {
 
-inline constexpr uint64_t kProtocolVersion = 1;
+inline constexpr uint64_t kOldestProtocolVersion = 1;
+inline constexpr uint64_t kProtocolVersion = 2;
 inline constexpr size_t kMaxControlBytes = 1024;  // of a greeting, a refusal, or a status without its term ends
 inline constexpr size_t kComparedViews = 3;
 
 // Both sides speak the newest version that they share. Every version must begin its greeting with these fields, and may
 // append others, which this version ignores.
 struct Greeting {
-  uint64_t oldest_version = kProtocolVersion;
+  uint64_t oldest_version = kOldestProtocolVersion;
   uint64_t newest_version = kProtocolVersion;
   std::string site;
   uint64_t databases = 0;

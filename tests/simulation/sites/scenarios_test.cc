@@ -82,7 +82,7 @@ TEST(SitesScenario, TheSilenceTimeoutGrowsUntilACatchUpFinishes) {
 
 TEST(SitesScenario, CallersAreLimitedInNumberAndTime) {
   play_linked({.faults = Faults::network}, [](Scenario& s) {
-    std::vector<std::string> greetings{"garbage", encode_message(Greeting{2, 3, "a", 2})};
+    std::vector<std::string> greetings{"garbage", encode_message(Greeting{3, 4, "a", 2})};
     for (WriterId writer = 0; writer < 20; ++writer)
       greetings.push_back(encode_message(Greeting{1, 2, "a", 2, 0, {1, writer}}));
     s.paths[b][a] = Path::blocked;
@@ -91,7 +91,7 @@ TEST(SitesScenario, CallersAreLimitedInNumberAndTime) {
     const auto is_open = [&](ConnectionId id) { return s.connections.at(id).callee != nullptr; };
     s.turn();
     s.expect(s.connections.at(calls[0]).wire.contains("malformed") &&
-             s.connections.at(calls[1]).wire.contains("versions 2 to 3"));
+             s.connections.at(calls[1]).wire.contains("versions 3 to 4"));
     s.expect(std::ranges::count_if(calls, is_open) == Pairing::kMaxCallers && s.both_are(PeerState::linked));
     s.pass(kSilenceTimeout);
     s.expect(std::ranges::none_of(calls, is_open));
