@@ -18,6 +18,7 @@
 #include <string>
 #include <vector>
 
+#include "common/base/member_address.h"
 #include "common/base/random.h"
 #include "common/base/text.h"
 #include "common/base/version.h"
@@ -354,6 +355,7 @@ int run(Configuration& configuration, const config::CommandLine& line) {
   settings.state_path = storage->path;
   if (options.uses_tls()) {
     if (auto used = encryption.use(options.tls); !used) return refuse(used.error().text);
+    encryption.set_member_hosts(member_hosts(options.group_members));
     settings.certificate_validity = [&encryption] { return encryption.certificate_validity(); };
   }
   boost::asio::signal_set signals(io, SIGTERM, SIGINT);

@@ -10,8 +10,8 @@ namespace holdfast::access {
 std::string info_text(const DenialCounts& counts) {
   return fmt::format(
       "acl_access_denied_auth:{}\r\nacl_access_denied_cmd:{}\r\nacl_access_denied_key:{}\r\n"
-      "acl_access_denied_channel:{}\r\n",
-      counts.auth, counts.command, counts.key, counts.channel);
+      "acl_access_denied_channel:{}\r\nacl_access_denied_tls_cert:{}\r\n",
+      counts.auth, counts.command, counts.key, counts.channel, counts.certificate);
 }
 
 void DenialLog::set_limit(size_t entries) {
@@ -20,8 +20,9 @@ void DenialLog::set_limit(size_t entries) {
 }
 
 void DenialLog::add(DenialEntry entry) {
-  for (const auto& [reason, count] : {std::pair{"auth", &counts_.auth}, std::pair{"command", &counts_.command},
-                                      std::pair{"key", &counts_.key}, std::pair{"channel", &counts_.channel}}) {
+  for (const auto& [reason, count] :
+       {std::pair{"auth", &counts_.auth}, std::pair{"command", &counts_.command}, std::pair{"key", &counts_.key},
+        std::pair{"channel", &counts_.channel}, std::pair{"tls-cert", &counts_.certificate}}) {
     if (entry.reason == reason) ++*count;
   }
   const auto searched = entries_.begin() + static_cast<std::ptrdiff_t>(std::min(entries_.size(), kSearched));

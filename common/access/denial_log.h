@@ -12,7 +12,7 @@
 namespace holdfast::access {
 
 struct DenialEntry {
-  std::string_view reason;   // "command", "database", "key", "channel" or "auth"
+  std::string_view reason;   // "command", "database", "key", "channel", "auth" or "tls-cert"
   std::string_view context;  // "toplevel" or "multi"
   std::string object;        // the command, database, key or channel; for a failed login, the command that attempted it
   std::string user;
@@ -23,10 +23,10 @@ struct DenialEntry {
 
 // Since the start, or the last CONFIG RESETSTAT; entries that the log has dropped count as well.
 struct DenialCounts {
-  uint64_t auth = 0, command = 0, key = 0, channel = 0;
+  uint64_t auth = 0, command = 0, key = 0, channel = 0, certificate = 0;
 };
 
-// Returns the fields that Redis has in INFO's stats since 7.2.
+// Returns the fields that Redis 8.8 has in INFO's stats.
 std::string info_text(const DenialCounts& counts);
 
 class DenialLog {

@@ -39,6 +39,14 @@ std::vector<Endpoint> parse_member_nodes(std::string_view line) {
   return nodes;
 }
 
+std::vector<std::string> member_hosts(std::span<const std::string> entries) {
+  std::vector<std::string> hosts;
+  for (const std::string& entry : entries) {
+    for (const Endpoint& node : parse_member_nodes(entry)) hosts.push_back(node.host);
+  }
+  return hosts;
+}
+
 bool looks_like_host(std::string_view text) {
   // parse_ip() would read the port 7001 as 0.0.27.89.
   if (const auto number = parse_uint64(text); text.empty() || (number && *number <= UINT16_MAX)) return false;

@@ -21,6 +21,7 @@ struct MemberAddress {
 std::optional<MemberAddress> parse_member_address(std::string_view text);
 // Returns the node addresses of the valid entries in a list that is separated by spaces.
 std::vector<Endpoint> parse_member_nodes(std::string_view line);
+std::vector<std::string> member_hosts(std::span<const std::string> entries);  // of the valid ones
 
 // Returns whether this is one host name or IP address, and not a port or a list.
 bool looks_like_host(std::string_view text);

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cctype>
 #include <cmath>
 
 #include "common/access/users.h"
@@ -75,6 +76,23 @@ Codec<std::vector<std::string>> bind_codec() {
               [](const std::vector<std::string>& value) {
                 return std::vector<Option::Line>{{value.empty() ? Words{""} : value}};
               }};
+}
+
+Codec<std::vector<std::string>> host_names_codec() {
+  Codec<std::vector<std::string>> codec = bind_codec();
+  codec.parse = [](std::vector<std::string>& value, const Words& words, size_t) -> Result<> {
+    Words names = words;
+    std::erase(names, "");
+    const auto in_names = [](unsigned char c) {
+      return std::isalnum(c) != 0 || std::string_view("-._:*").contains(static_cast<char>(c));
+    };
+    for (const std::string& name : names) {
+      if (!std::ranges::all_of(name, in_names)) return fail("{} is not a host name or an IP address", in_quotes(name));
+    }
+    value = std::move(names);
+    return {};
+  };
+  return codec;
 }
 
 Codec<std::vector<int>> oom_values_codec() {

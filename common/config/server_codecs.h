@@ -11,6 +11,7 @@
 namespace holdfast::config {
 
 Codec<std::vector<std::string>> bind_codec();
+Codec<std::vector<std::string>> host_names_codec();  // as in certificates
 Codec<std::vector<int>> oom_values_codec();
 Codec<unsigned> shutdown_codec();
 Codec<access::DeclaredUsers> users_codec();

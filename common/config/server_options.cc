@@ -58,6 +58,18 @@ void add_tls_rows(Registry& r, ServerOptions& o) {
       "tls-auth-clients", o.tls.auth_clients,
       {{"no", TlsAuthClients::no}, {"yes", TlsAuthClients::yes}, {"optional", TlsAuthClients::optional}}, kMutable,
       "Whether TLS clients must present a certificate.");
+  r.enumeration<TlsUserField>(
+      "tls-auth-clients-user", o.tls.user_field,
+      {{"CN", TlsUserField::common_name}, {"URI", TlsUserField::uri}, {"off", TlsUserField::off}}, kOwn,
+      "Field of a client's certificate that names the user as whom it is logged in.");
+  r.custom<std::vector<std::string>>(
+      "tls-proxy-names", o.tls.proxy_names, host_names_codec(), kOwn | kMultiArgument | kOmittedAtDefault,
+      "Names in the certificates of the proxies that may log their clients in as any user.");
+  r.boolean("tls-verify-names", o.tls.verify_names, kOwn | kOmittedAtDefault,
+            "Require that the certificate of a server names the host that an outgoing connection is meant for.");
+  r.custom<std::vector<std::string>>("tls-peer-names", o.tls.peer_names, host_names_codec(),
+                                     kOwn | kMultiArgument | kOmittedAtDefault,
+                                     "Further names that tls-verify-names accepts from any server.");
   r.boolean("tls-replication", o.tls.replication, kMutable, "Use TLS for outgoing connections to nodes and sentinels.");
   r.boolean("tls-cluster", o.tls.cluster, kMutable, "Use TLS for the cluster bus and MIGRATE.");
   r.text("tls-protocols", o.tls.protocols, kMutable, "TLS versions allowed, such as \"TLSv1.2 TLSv1.3\".");
@@ -130,6 +142,15 @@ void add_log_rows(Registry& r, ServerOptions& o) {
                              {"nothing", log::Level::nothing}},
                             kMutable, "Minimum level of the messages in the server log.");
   r.text("logfile", o.logfile, kImmutable, "Log file; \"\" is standard output.");
+  r.enumeration<log::Format>(
+      "log-format", o.log_style.format,
+      {{"legacy", log::Format::legacy}, {"logfmt", log::Format::logfmt}, {"json", log::Format::json}}, kOwn,
+      "Format of the lines in the server log.");
+  r.enumeration<log::TimestampFormat>("log-timestamp-format", o.log_style.timestamp,
+                                      {{"legacy", log::TimestampFormat::legacy},
+                                       {"iso8601", log::TimestampFormat::iso8601},
+                                       {"milliseconds", log::TimestampFormat::milliseconds}},
+                                      kOwn, "Format of the times in the server log.");
   r.boolean("syslog-enabled", o.syslog_enabled, kImmutable, "Log to the system logger as well.");
   r.text("syslog-ident", o.syslog_ident, kImmutable, "Name in the system log.");
   EnumNames<std::string> facilities;
@@ -231,6 +252,7 @@ Result<> check_log(const ServerOptions& options, FileSystem& fs) {
 
 Result<> set_up_log(const ServerOptions& options) {
   log::set_level(options.loglevel);
+  log::set_style(options.log_style);
   if (auto done = log::set_file(options.logfile); !done) {
     return fail("\n*** FATAL CONFIG FILE ERROR (Redis {}) ***\n>>> 'logfile {}'\nCan't open the log file: {}\n",
                 kRedisVersion, options.logfile, done.error().text);

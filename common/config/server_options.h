@@ -18,6 +18,7 @@
 #include "common/config/tls_options.h"
 #include "common/config/values.h"
 #include "common/fs/file_system.h"
+#include "common/log/line_format.h"
 #include "common/log/log.h"
 
 namespace holdfast::config {
@@ -97,6 +98,7 @@ struct ServerOptions {
 
   // Log.
   log::Level loglevel = log::Level::notice;
+  log::Style log_style;
   std::string logfile;
   bool syslog_enabled = false;
   std::string syslog_ident = "redis";
@@ -142,7 +144,7 @@ void add_server_rows(Registry& registry, ServerOptions& options);
 // Fails if set_up_log() could not write to the log file. Leaves no file behind.
 Result<> check_log(const ServerOptions& options, FileSystem& fs);
 
-// Sets the level, file and syslog of the process's log. To be called before the process goes to the background: if the
+// Sets the level, format, file and syslog of the process's log. To be called before the process goes to the background: if the
 // log file cannot be written, the error is a complete text for standard error.
 Result<> set_up_log(const ServerOptions& options);
 

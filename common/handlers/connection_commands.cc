@@ -16,8 +16,7 @@ namespace {
 // Returns whether the credentials are right; if not, has replied with an error.
 bool authenticate(CommandContext& context, std::string_view name, std::string_view password) {
   if (auto user = context.server.users.authenticate(name, password)) {
-    context.session.user = std::move(user);
-    context.session.authenticated = true;
+    context.session.log_in(std::move(user), true);
     if (name != access::kDefaultUser) context.session.password_tag = access::tag_of(access::hash_of(password));
     if (context.session.link != nullptr) context.session.link->logged_in(name, password);
     return true;
@@ -144,8 +143,7 @@ void reset_command(CommandContext& context) {
   session.name.clear();
   session.db = 0;
   session.reply_mode = ReplyMode::on;
-  session.user = context.server.users.default_user();
-  session.authenticated = context.server.users.open_to_all();
+  context.server.log_out(session);
   if (session.link != nullptr) session.link->logged_out();
   session.set_protocol(2);
   context.reply.simple("RESET");

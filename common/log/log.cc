@@ -17,6 +17,7 @@
 #include "common/base/text.h"
 #include "common/log/background.h"
 #include "common/log/crash_file.h"
+#include "common/log/line_format.h"
 #include "common/time/clock.h"
 
 namespace holdfast::log {
@@ -30,7 +31,9 @@ struct State {
   std::atomic<Level> level{Level::notice};
   std::atomic<char> role{'M'};
   std::atomic<bool> syslog{false};
-  std::mutex mutex;  // guards what follows
+  std::atomic<Style> style{Style()};
+  std::atomic<int64_t> utc_offset_seconds{0};  // at the last line, because a crash handler cannot ask for it
+  std::mutex mutex;                            // guards what follows
   std::string path;
   int spare = -1;  // a reserve descriptor, freed to open the log when the process has no other left
   std::string syslog_identity;
@@ -73,6 +76,20 @@ void append_line(const std::string& path, std::string_view line, int* spare) {
   if (spare != nullptr && *spare < 0) *spare = open_spare();
 }
 
+Line line_of(Level level, std::string_view message, int64_t unix_micros) {
+  const State& s = state();
+  Line line;
+  append_entry(line,
+               {.pid = ::getpid(),
+                .role = s.role.load(std::memory_order_relaxed),
+                .unix_ms = unix_micros / 1000,
+                .utc_offset_seconds = s.utc_offset_seconds.load(std::memory_order_relaxed),
+                .level = level,
+                .message = message},
+               s.style.load(std::memory_order_relaxed));
+  return line;
+}
+
 }  // namespace
 
 std::optional<Level> parse_level(std::string_view name) {
@@ -87,6 +104,7 @@ std::string_view level_name(Level level) { return kNames[static_cast<size_t>(lev
 void set_level(Level level) { state().level.store(level, std::memory_order_relaxed); }
 Level level() { return state().level.load(std::memory_order_relaxed); }
 void set_role(char role) { state().role.store(role, std::memory_order_relaxed); }
+void set_style(Style style) { state().style.store(style, std::memory_order_relaxed); }
 
 Result<> set_file(std::string path) {
   Result<> writable;
@@ -115,6 +133,19 @@ int open_for_crash_report() {
   return open_log(path);
 }
 
+bool is_structured() { return state().style.load(std::memory_order_relaxed).format != Format::legacy; }
+
+void copy_as_entries(int from, int to) {
+  std::array<char, kShortMessage> message{};
+  size_t size = 0;
+  for (char next = 0; ::read(from, &next, 1) == 1;) {
+    if (next != '\n') message[size++] = next;
+    if (size == 0 || (next != '\n' && size < message.size())) continue;
+    const Line line = line_of(Level::warning, {message.data(), std::exchange(size, 0)}, system_unix_micros());
+    write_all(to, {line.data(), line.size()});
+  }
+}
+
 void set_syslog(bool enabled, const std::string& identity, int facility) {
   const std::lock_guard lock(state().mutex);
   state().syslog_identity = identity;  // openlog keeps the pointer
@@ -138,10 +169,8 @@ void write(Level level, std::string_view message) {
   tm local{};
   const std::lock_guard lock(s.mutex);
   localtime_r(&seconds, &local);
-  char stamp[64];
-  strftime(stamp, sizeof stamp, "%d %b %Y %H:%M:%S", &local);
-  const std::string line = fmt::format("{}:{} {}.{:03} {} {}\n", ::getpid(), s.role.load(std::memory_order_relaxed),
-                                       stamp, micros / 1000 % 1000, ".-*#"[static_cast<size_t>(level) & 3], message);
+  s.utc_offset_seconds.store(local.tm_gmtoff, std::memory_order_relaxed);
+  const std::string line = fmt::to_string(line_of(level, message, micros));
   if (!queue_line(line.size(), [path = s.path, line] { append_line(path, line, nullptr); })) {
     append_line(s.path, line, &s.spare);
   }

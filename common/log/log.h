@@ -1,4 +1,4 @@
-// The process's log, in Redis's line format: `pid:R dd Mon yyyy hh:mm:ss.mmm L message`.
+// The process's log, by default in Redis's line format: `pid:R dd Mon yyyy hh:mm:ss.mmm L message`.
 //
 // R is the role (M primary, S replica, X sentinel, C child of a save), L the level (. debug, - verbose, * notice,
 // # warning). One log for each process, safe from any thread. Pure code does not log: it returns notices.

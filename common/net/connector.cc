@@ -110,10 +110,12 @@ void Connector::connected() {
   boost::system::error_code error;
   socket_.release(error);
   if (options_.encryption == nullptr) return finish(std::make_unique<SocketTransport>(fd));
-  handshake_ = options_.encryption->connect(fd, [self = shared_from_this()](Result<std::unique_ptr<Transport>> result) {
-    self->handshake_.reset();
-    self->finish(std::move(result));
-  });
+  const IntendedServer server{options_.address.host, options_.aliases};
+  handshake_ =
+      options_.encryption->connect(fd, server, [self = shared_from_this()](Result<std::unique_ptr<Transport>> result) {
+        self->handshake_.reset();
+        self->finish(std::move(result));
+      });
   if (options_.on_handshake) options_.on_handshake();
 }
 

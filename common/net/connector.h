@@ -30,6 +30,7 @@ class Connector final : public std::enable_shared_from_this<Connector> {
     Millis timeout{0};                        // for all steps together; 0 = the system's
     int keepalive_seconds = 0;                // 0 = off
     Encryption* encryption = nullptr;         // null: the connection is not encrypted
+    std::vector<std::string> aliases{};       // see IntendedServer
     std::function<void()> on_handshake = {};  // the peer has accepted the connection, and the TLS handshake begins
   };
 

@@ -46,6 +46,7 @@ void RespLink::start() {
                                  .timeout = options_.connect_timeout,
                                  .keepalive_seconds = options_.keepalive_seconds,
                                  .encryption = options_.encryption,
+                                 .aliases = options_.aliases,
                                  .on_handshake = [this] { handler_->on_link_shakes_hands(*this); }},
                                 done);
 }

@@ -46,13 +46,14 @@ class RespLink final : public std::enable_shared_from_this<RespLink>, private St
 
   struct Options {
     Endpoint address;
-    uint64_t tag = 0;                  // identifies the link to its owner
-    std::string source_address;        // numeric address of this end; "" = the system's choice
-    bool resolve = true;               // false: accepts numeric addresses only
-    bool pushes = false;               // the link subscribes: pub/sub messages are not replies
-    Millis connect_timeout{0};         // from open() on, including resolving; 0 = the system's
-    int keepalive_seconds = 0;         // 0 = off
-    Encryption* encryption = nullptr;  // null: the link is not encrypted
+    uint64_t tag = 0;                    // identifies the link to its owner
+    std::string source_address;          // numeric address of this end; "" = the system's choice
+    bool resolve = true;                 // false: accepts numeric addresses only
+    bool pushes = false;                 // the link subscribes: pub/sub messages are not replies
+    Millis connect_timeout{0};           // from open() on, including resolving; 0 = the system's
+    int keepalive_seconds = 0;           // 0 = off
+    Encryption* encryption = nullptr;    // null: the link is not encrypted
+    std::vector<std::string> aliases{};  // see IntendedServer
     resp::ReplyLimits limits;
   };
 

@@ -14,6 +14,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -36,6 +37,7 @@ struct Transfer {
   bool is_over() const { return status >= IoStatus::ended; }  // ended or failed
 };
 
+class PeerCertificate;
 class SharedTransport;
 
 class Transport {
@@ -53,6 +55,8 @@ class Transport {
   // Writes the pieces in order, as many bytes as are accepted. Requires at least one piece.
   virtual Transfer write_pieces(std::span<iovec> pieces);
   virtual bool encrypted() const { return false; }
+  // Returns null unless the peer has presented a valid certificate.
+  virtual std::shared_ptr<const PeerCertificate> peer_certificate() const { return nullptr; }
   // Returns whether sending to fd() has the same effect as write_some().
   virtual bool is_plain() const { return false; }
   // Returns why the call before this one failed, in words.

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <chrono>
 #include <cstddef>
@@ -35,7 +36,7 @@ namespace holdfast::process {
 namespace {
 
 // Uses only fixed texts and backtrace_symbols_fd, which are async-signal-safe as far as a crash allows.
-void write_crash_report(int fd, int number, std::span<void* const> frames) {
+void write_crash_text(int fd, int number, std::span<void* const> frames) {
   const auto say = [fd](std::string_view text) { (void)!::write(fd, text.data(), text.size()); };
   say("\n=== HOLDFAST CRASH REPORT: build ");
   say(build_commit());
@@ -48,6 +49,18 @@ void write_crash_report(int fd, int number, std::span<void* const> frames) {
   }
   ::backtrace_symbols_fd(frames.data(), static_cast<int>(frames.size()), fd);
   say("=== end of the report; please include the server log when you report this crash\n");
+}
+
+// The text passes through a pipe, because backtrace_symbols_fd can only write to a descriptor.
+void write_crash_report(int fd, int number, std::span<void* const> frames) {
+  std::array<int, 2> ends{};
+  if (!log::is_structured() || ::pipe2(ends.data(), O_NONBLOCK | O_CLOEXEC) != 0) {
+    return write_crash_text(fd, number, frames);
+  }
+  write_crash_text(ends[1], number, frames);
+  ::close(ends[1]);
+  log::copy_as_entries(ends[0], fd);
+  ::close(ends[0]);
 }
 
 // The default handler of std::terminate describes the exception only on standard error.

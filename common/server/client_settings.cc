@@ -16,6 +16,7 @@ void apply_options(const config::ServerOptions& options, ServerSettings& setting
   settings.idle_timeout = options.timeout;
   settings.tcp_keepalive_seconds = static_cast<int>(options.tcp_keepalive.count());
   settings.protected_mode = options.protected_mode;
+  settings.proxy_names = options.tls.proxy_names;
   settings.max_bulk_bytes = static_cast<int64_t>(options.proto_max_bulk_len);
   settings.max_query_bytes = options.client_query_buffer_limit;
   settings.normal = output_limit(options, config::ClientClass::normal);

@@ -43,7 +43,7 @@ void Link::open(std::unique_ptr<Link> link, const RunId& history) {
   link->end_.welcome(connection.output_, history, link->resumed_from_.value_or(link->stream_offset()), link->tag_);
   connection.replies_.set_framed();
   connection.loopback_ &= link->local_;
-  link->logged_out();
+  link->begin_login();
   connection.link = link.get();
   connection.link_ = std::move(link);
 }

@@ -80,6 +80,7 @@ class Link : public SessionLink {
     wait,  // it is handed over again after Session::resume()
     end,   // the client is disconnected
   };
+  virtual void begin_login() = 0;  // notes the login with which the link opens
   virtual Next before_request(std::span<const std::string_view> args, size_t number) = 0;
   // Executes the request with run(), or another one in its place.
   virtual bool run_request(std::span<const std::string_view> args, size_t number) = 0;

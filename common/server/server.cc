@@ -187,10 +187,14 @@ void Server::accepted(std::unique_ptr<net::Transport> transport, bool unix_socke
     }
   }
   ++stats.connections_received;
+  auto certificate = transport->peer_certificate();
+  const bool is_channel = transport->shared() != nullptr;
   auto* connection = new Connection(*this, *turn_, std::move(transport), unix_socket, next_client_id());
-  connection->user = users.default_user();
-  connection->authenticated = users.open_to_all();
+  connection->certificate = std::move(certificate);
+  log_out(*connection);
   connections_.emplace_hint(connections_.end(), connection->id, connection);
+  // The clients on a trunk must not get the permissions of their proxy.
+  if (connection->certificate != nullptr && !is_channel) certificate_logins.log_in(*connection);
   connection->start();
 }
 

@@ -19,6 +19,7 @@
 #include "common/command/command_table.h"
 #include "common/net/timer.h"
 #include "common/server/acl_file.h"
+#include "common/server/certificate_logins.h"
 #include "common/server/channel_addresses.h"
 #include "common/server/server_settings.h"
 #include "common/session/client_memory.h"
@@ -53,6 +54,7 @@ class Server {
   Server& operator=(const Server&) = delete;
 
   ServerSettings settings;
+  CertificateLogins certificate_logins{*this};
   ServerStats stats;
   ClientMemory client_memory;  // counted under maxmemory-clients
   OutputMemory output_memory;
@@ -61,6 +63,7 @@ class Server {
   access::Users users;
   // Returns whether the client has logged in or need not. Removing the password admits connected clients as well.
   bool admits(const Session& session) const { return session.authenticated || users.open_to_all(); }
+  void log_out(Session& session) const { session.log_in(users.default_user(), users.open_to_all()); }
   // Returns whether protected mode refuses clients from other hosts. They get this reply.
   bool protects() const { return settings.protected_mode && users.default_user()->nopass(); }
   static const std::string_view kProtectedModeReply;

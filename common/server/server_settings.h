@@ -3,6 +3,8 @@
 
 #include <array>
 #include <cstdint>
+#include <string>
+#include <vector>
 
 #include "common/time/clock.h"
 
@@ -31,6 +33,7 @@ struct ServerSettings {
   uint64_t max_query_bytes = 1024 * 1024 * 1024;
   Nanos max_turn_interval{0};  // see TurnPacer; 0 disables it
   ReplyBufferSettings reply_buffer;
+  std::vector<std::string> proxy_names;  // tls-proxy-names
   OutputLimit normal, replica{256 << 20, 64 << 20, Seconds(60)}, pubsub{32 << 20, 8 << 20, Seconds(60)};
 };
 

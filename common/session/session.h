@@ -10,12 +10,17 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 
 #include "common/access/user.h"
 #include "common/resp/writer.h"
 #include "common/session/counted_state.h"
 #include "common/session/shared_message.h"
 #include "common/time/clock.h"
+
+namespace holdfast::net {
+class PeerCertificate;
+}
 
 namespace holdfast::server {
 
@@ -144,12 +149,19 @@ class Session {
     if (user != nullptr) return user->name();
     return type == ClientType::primary ? "(superuser)" : "default";
   }
+  // `proven` is false for the default user of a client that must still send AUTH.
+  void log_in(std::shared_ptr<const access::User> as, bool proven) {
+    user = std::move(as);
+    authenticated = proven;
+    awaits_certificate_user = false;
+  }
   std::string_view last_command;  // full name of the last command's row ("client|list"); empty before the first
   int db = 0;
   uint32_t password_tag = 0;  // of the password with which a user other than the default one has logged in
   ClientType type = ClientType::normal;
   ReplyMode reply_mode = ReplyMode::on;
   bool authenticated = true;
+  bool awaits_certificate_user = false;  // see CertificateLogins::retry()
   bool closing = false;
   bool leaving = false;  // closing without sending more: others see it as gone
   bool suspended = false;
@@ -176,7 +188,8 @@ class Session {
   static constexpr uint32_t kUntracked = UINT32_MAX;
   uint32_t tracking_number = kUntracked;  // for the handler, which knows by it what the client has read
   std::unique_ptr<SessionData> data;
-  SessionLink* link = nullptr;  // null: the client does not come through the proxy
+  SessionLink* link = nullptr;                              // null: the client does not come through the proxy
+  std::shared_ptr<const net::PeerCertificate> certificate;  // or null; behind a proxy, it is that of the proxy
 
  protected:
   std::string output_;

@@ -13,9 +13,11 @@
 #include <new>
 #include <utility>
 
+#include "common/base/ip_address.h"
 #include "common/net/socket.h"
 #include "common/net/socket_calls.h"
 #include "common/process/exit_signs.h"
+#include "common/tls/certificate_names.h"
 #include "common/tls/complaints.h"
 #include "common/tls/errors.h"
 
@@ -94,7 +96,8 @@ SSL* new_ssl(SSL_CTX* context) {
 Channel::Channel(int fd, const Context& context, Role role)
     : Transport(fd),
       ssl_(new_ssl(role == Role::accepts ? context.for_clients() : context.for_servers())),
-      peer_(net::peer_name(fd)) {
+      peer_(net::peer_name(fd)),
+      user_field_(context.user_field()) {
   held_bytes.fetch_add(kStateBytes + kBufferBytes, std::memory_order_relaxed);
   if (role == Role::accepts) {
     SSL_set_accept_state(ssl_);
@@ -113,6 +116,33 @@ void Channel::require_certificate() {
   SSL_set_verify(ssl_, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
 }
 
+void Channel::require_name(std::vector<std::string> hosts) {
+  required_names_ = std::move(hosts);
+  // A gateway in front of several servers chooses the certificate by this name.
+  if (std::string& dialed = required_names_.front(); !parse_ip(dialed)) {
+    (void)SSL_ctrl(ssl_, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, dialed.data());
+    ERR_clear_error();
+  }
+  SSL_set_app_data(ssl_, this);
+  SSL_set_verify(ssl_, SSL_VERIFY_PEER, check_name);
+}
+
+// OpenSSL calls this for each certificate of the chain. Its own check of names accepts only one IP address, and requires
+// that in addition to a host name.
+int Channel::check_name(int trusted, X509_STORE_CTX* chain) {
+  if (trusted != 1 || X509_STORE_CTX_get_error_depth(chain) != 0) return trusted;
+  const auto* ssl = static_cast<const SSL*>(X509_STORE_CTX_get_ex_data(chain, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  Channel& channel = *static_cast<Channel*>(SSL_get_app_data(ssl));
+  channel.name_mismatch_ = name_mismatch(X509_STORE_CTX_get0_cert(chain), channel.required_names_);
+  if (channel.name_mismatch_.empty()) return 1;
+  X509_STORE_CTX_set_error(chain, X509_V_ERR_HOSTNAME_MISMATCH);
+  return 0;
+}
+
+std::shared_ptr<const net::PeerCertificate> Channel::peer_certificate() const {
+  return shaken_ ? verified_certificate(ssl_, user_field_) : nullptr;
+}
+
 IoStatus Channel::fail(int code, std::string problem) {
   if (!std::exchange(failed_, true)) {
     problem_ = std::move(problem);
@@ -129,8 +159,10 @@ IoStatus Channel::status_of(int result) {
     case SSL_ERROR_ZERO_RETURN:
       return IoStatus::ended;
     default:
-      return fail(EPROTO, take_problem(ssl_));
+      break;
   }
+  const std::string problem = take_problem(ssl_);
+  return fail(EPROTO, name_mismatch_.empty() ? problem : "its certificate was rejected: " + name_mismatch_);
 }
 
 // The peer is gone, which is nothing to complain about. Yet clients that do not accept a certificate may just leave.

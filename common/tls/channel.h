@@ -10,7 +10,9 @@
 #include <openssl/types.h>
 
 #include <cstdint>
+#include <memory>
 #include <string>
+#include <vector>
 
 #include "common/net/transport.h"
 #include "common/tls/context.h"
@@ -29,12 +31,16 @@ class Channel final : public net::Transport {
 
   // Ends the handshake with a client that shows no certificate, whatever the options say. To be called before it.
   void require_certificate();
+  // Ends the handshake with a server whose certificate is for none of these hosts, of which the first is the one that was
+  // dialed. To be called before it.
+  void require_name(std::vector<std::string> hosts);
   // Takes bytes that were received before the handshake. To be called before any of the functions below.
   void put_back(std::string_view received);
   // Continues the handshake. Returns `done` when it is over, else what it waits for, or `ended` or `failed`.
   net::IoStatus handshake();
   const std::string& peer() const { return peer_; }  // "host:port"
   bool encrypted() const override { return true; }
+  std::shared_ptr<const net::PeerCertificate> peer_certificate() const override;
 
   net::Transfer read_some(std::span<char> to) override;
   net::Transfer write_some(std::string_view bytes) override;
@@ -46,6 +52,7 @@ class Channel final : public net::Transport {
   size_t memory_bytes() const override;
 
  private:
+  static int check_name(int trusted, X509_STORE_CTX* chain);
   void use_buffers();
   void count_kept();
   net::IoStatus receive(size_t most);
@@ -69,7 +76,10 @@ class Channel final : public net::Transport {
   bool buffered_ = true;  // OpenSSL has buffers for records
   bool failed_ = false;
   int send_error_ = 0;  // the peer takes nothing any more; what it had sent can still be read
+  const config::TlsUserField user_field_;
   std::string problem_;
+  std::vector<std::string> required_names_;
+  std::string name_mismatch_;
 };
 
 }  // namespace holdfast::tls

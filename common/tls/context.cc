@@ -188,6 +188,14 @@ std::vector<std::string> find_without_effect(const config::TlsOptions& options) 
                                 has_key ? "tls-client-key-file" : "tls-client-cert-file",
                                 has_key ? "tls-client-cert-file" : "tls-client-key-file"));
   }
+  if (options.auth_clients == config::TlsAuthClients::no &&
+      (options.user_field != config::TlsUserField::off || !options.proxy_names.empty())) {
+    found.emplace_back(
+        "No client can log in by certificate, because tls-auth-clients is no. Set it to yes or optional");
+  }
+  if (!options.verify_names && !options.peer_names.empty()) {
+    found.emplace_back("tls-peer-names has no effect without tls-verify-names yes: any name is accepted");
+  }
   for (const std::string_view folder : split(options.ca_cert_dir, ':')) {  // OpenSSL takes several
     const std::string reason = folder.empty() ? "" : why_trusts_nobody(std::string(folder));
     if (!reason.empty()) found.push_back("tls-ca-cert-dir provides no CA certificates: " + reason);
@@ -243,6 +251,7 @@ Problems Context::fill(const config::TlsOptions& options) {
     set_up(context, options, problems);
   }
   cert_file_ = options.cert_file;
+  user_field_ = options.user_field;
   if (own_client_identity) client_cert_file_ = options.client_cert_file;
   findings_ = find_without_effect(options);
   if (problems.empty()) check_purpose(*this, options, findings_);

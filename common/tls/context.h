@@ -28,6 +28,7 @@ class Context {
 
   SSL_CTX* for_clients() const { return accepting_; }   // to accept them
   SSL_CTX* for_servers() const { return connecting_; }  // to connect to them
+  config::TlsUserField user_field() const { return user_field_; }
   // Returns what the operator should know: certificates that others refuse at this time or soon will, and options
   // that do not have the effect they were set for.
   std::vector<std::string> warnings(WallTime now) const;
@@ -40,6 +41,7 @@ class Context {
 
   SSL_CTX* accepting_ = nullptr;
   SSL_CTX* connecting_ = nullptr;
+  config::TlsUserField user_field_ = config::TlsUserField::off;
   std::string cert_file_, client_cert_file_;  // the latter "" if outgoing connections show the former
   std::vector<std::string> findings_;         // of the load
 };

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/base/assert.h"
+#include "common/base/ip_address.h"
 #include "common/log/log.h"
 #include "common/time/clock.h"
 
@@ -112,9 +113,36 @@ std::unique_ptr<Channel> Service::channel(int fd, Channel::Role role) {
   return std::make_unique<Channel>(fd, *context, role);
 }
 
-Service::HandshakeId Service::connect(int fd, Done done) {
-  return handshakes_.begin(channel(fd, Channel::Role::connects), Channel::Role::connects, Handshakes::kAnyNumber,
-                           std::move(done));
+void Service::set_member_hosts(std::vector<std::string> hosts) {
+  const std::lock_guard lock(mutex_);
+  member_hosts_ = std::move(hosts);
+}
+
+// Returns none if any name will do.
+std::vector<std::string> Service::names_required_of(const net::IntendedServer& server) {
+  const std::lock_guard lock(mutex_);
+  if (!options_.verify_names) return {};
+  std::vector<std::string> names{server.host};
+  const auto accept_too = [&](const std::vector<std::string>& more) {
+    for (const std::string& name : more) {
+      if (std::ranges::find(names, name) == names.end()) names.push_back(name);
+    }
+  };
+  accept_too(server.aliases);
+  if (parse_ip(server.host)) accept_too(member_hosts_);
+  accept_too(options_.peer_names);
+  return names;
+}
+
+// Every outgoing connection begins here.
+std::unique_ptr<Channel> Service::channel_to(int fd, const net::IntendedServer& server) {
+  auto outgoing = channel(fd, Channel::Role::connects);
+  if (auto names = names_required_of(server); !names.empty()) outgoing->require_name(std::move(names));
+  return outgoing;
+}
+
+Service::HandshakeId Service::connect(int fd, const net::IntendedServer& server, Done done) {
+  return handshakes_.begin(channel_to(fd, server), Channel::Role::connects, Handshakes::kAnyNumber, std::move(done));
 }
 
 void Service::accept(int fd, std::string_view received, size_t room, Done done) {
@@ -134,7 +162,10 @@ std::optional<WallSpan> Service::certificate_validity() {
   return context_ ? std::optional(context_->validity()) : std::nullopt;
 }
 
-std::unique_ptr<net::Transport> Service::connected(int fd) { return channel(fd, Channel::Role::connects); }
+std::unique_ptr<net::Transport> Service::connected(int fd, const net::IntendedServer& server) {
+  return channel_to(fd, server);
+}
+
 std::unique_ptr<net::Transport> Service::accepted(int fd) { return channel(fd, Channel::Role::accepts); }
 
 }  // namespace holdfast::tls

@@ -35,11 +35,15 @@ class Service final : public net::Encryption {
   // use().
   std::optional<WallSpan> certificate_validity();
 
-  HandshakeId connect(int fd, Done done) override;
+  // Sets the hosts that the config file lists as the group's members. Members report each other by IP address, so
+  // tls-verify-names accepts any of these from a server that is dialed by address.
+  void set_member_hosts(std::vector<std::string> hosts);
+
+  HandshakeId connect(int fd, const net::IntendedServer& server, Done done) override;
   void give_up(HandshakeId handshake) override { handshakes_.give_up(handshake); }
   void accept(int fd, std::string_view received, size_t room, Done done) override;
   void accept_member(int fd, Done done) override;
-  std::unique_ptr<net::Transport> connected(int fd) override;
+  std::unique_ptr<net::Transport> connected(int fd, const net::IntendedServer& server) override;
   std::unique_ptr<net::Transport> accepted(int fd) override;
 
  private:
@@ -54,12 +58,15 @@ class Service final : public net::Encryption {
 
   static Stamps stamps(const config::TlsOptions& options);
   std::unique_ptr<Channel> channel(int fd, Channel::Role role);
+  std::unique_ptr<Channel> channel_to(int fd, const net::IntendedServer& server);
+  std::vector<std::string> names_required_of(const net::IntendedServer& server);
   void look_at_files();
   void warn(const Context& context);
 
   std::mutex mutex_;
   std::shared_ptr<const Context> context_;
   config::TlsOptions options_;
+  std::vector<std::string> member_hosts_;
   Stamps loaded_;
   Stamps seen_;                    // when the thread looked last
   std::vector<std::string> told_;  // warnings, which are repeated when they say something new

@@ -32,6 +32,8 @@ Channel::~Channel() { trunk_->close_channel(state_); }
 
 bool Channel::encrypted() const { return trunk_->encrypted(); }
 
+std::shared_ptr<const net::PeerCertificate> Channel::peer_certificate() const { return trunk_->peer_certificate(); }
+
 void Channel::report_to(Observer* observer) {
   observer_ = observer;
   if (state_.unread_bytes() > 0 || state_.input_ended()) readable();
@@ -80,6 +82,7 @@ Trunk::Trunk(Trunks& trunks, std::unique_ptr<net::Transport> transport)
     : trunks_(trunks),
       fd_(transport->fd()),
       encrypted_(transport->encrypted()),
+      certificate_(transport->peer_certificate()),
       end_(trunks.side_, trunks.windows),
       stream_(trunks.io_, std::move(transport), *this) {
   // Otherwise a small reply would wait in the kernel behind megabytes of a large one.

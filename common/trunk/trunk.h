@@ -31,6 +31,7 @@ class Channel final : public net::SharedTransport, private link::TrunkEnd::Liste
   net::Transfer write_pieces(std::span<iovec> pieces) override;
   net::IoStatus shutdown() override;
   bool encrypted() const override;
+  std::shared_ptr<const net::PeerCertificate> peer_certificate() const override;
   std::string problem() const override { return "the channel was reset"; }
   size_t memory_bytes() const override { return sizeof *this + state_.memory_bytes(); }
 
@@ -54,6 +55,7 @@ class Trunk final : public std::enable_shared_from_this<Trunk>, private net::Str
 
   int fd() const { return fd_; }  // stays open for as long as the trunk exists
   bool encrypted() const { return encrypted_; }
+  const std::shared_ptr<const net::PeerCertificate>& peer_certificate() const { return certificate_; }
   bool is_open() const { return stream_.fd() >= 0; }
   bool is_idle() const { return end_.channel_count() == 0; }
 
@@ -92,6 +94,7 @@ class Trunk final : public std::enable_shared_from_this<Trunk>, private net::Str
   Trunks& trunks_;
   const int fd_;
   const bool encrypted_;
+  const std::shared_ptr<const net::PeerCertificate> certificate_;
   link::TrunkEnd end_;
   net::Stream stream_;
   std::unique_ptr<net::Transport> closed_;   // the socket, after close()

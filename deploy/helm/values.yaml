@@ -106,6 +106,9 @@ tls:
   # Give clients with Sentinel support host names, which they can verify, in place of the pods' addresses. The certificate
   # must cover *.<namespace>.pod.<clusterDomain>, and CoreDNS needs its usual `pods insecure` or `pods verified`.
   announceHostnames: false
+  # Make the pods refuse servers whose certificate has neither one of these names nor the one that they have dialed. List a
+  # name of your certificate, because pods dial each other by address. With sites, add a name of each site's certificate.
+  peerNames: []
 
 # Kubernetes does not allow these values to change after the installation. The guide shows how to enlarge the volumes.
 persistence:

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/base/double_format.h"
+#include "common/base/member_address.h"
 #include "common/base/split_args.h"
 #include "common/base/text.h"
 #include "common/base/version.h"
@@ -404,6 +405,7 @@ void NodeServer::configure_parts() {
   ReplicationConfig replication = replication_config(options_);
   if (awaits_resync_) replication.priority = 0;
   if (options_.tls.replication) replication.encryption = &tls_;
+  tls_.set_member_hosts(member_hosts(options_.replication.group_members));
   replication.file_passwords = &masterauth_file_.passwords();
   sites_.configure();
   replication_.set_bound_addresses(options_.bind);
@@ -451,6 +453,7 @@ void NodeServer::register_changes() {
   registry_.on_change(plain, [this]() -> Result<> {
     configure_parts();
     log::set_level(options_.loglevel);
+    log::set_style(options_.log_style);
     report_version(options_.redis_version);
     return {};
   });

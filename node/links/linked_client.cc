@@ -6,7 +6,9 @@
 #include "common/access/users.h"
 #include "common/base/text.h"
 #include "common/handlers/permissions.h"
+#include "common/link/certified_users.h"
 #include "common/link/client_id.h"
+#include "common/server/certificate_logins.h"
 #include "node/engine/blocking.h"
 #include "node/engine/client_state.h"
 #include "node/engine/evictor.h"
@@ -207,6 +209,14 @@ server::Link::Next LinkedClient::replay_note(std::span<const std::string_view> a
     note(server::LinkNotes::kBlockedCommand, args);
   } else if (args.size() > 2 && args.size() <= kMaxLoginWords && args[1] == kLogin) {
     if (!log_in_with_any(args.subspan(2))) return Next::end;
+  } else if (args.size() == 3 && args[1] == link::kCertified) {
+    // The client must not continue as another user if this node has not accepted its certificate in the same way.
+    const auto user = std::ranges::find(certified_users_, args[2]);
+    if (user == certified_users_.end() || !server::log_in_as_any(node_.server(), session(), {user, user + 1})) {
+      server::log_refused_certificate(node_.server(), session(), args[2]);
+      return Next::end;
+    }
+    restore_client_id();
   } else if (args.size() == 3 && args[1] == kEvents) {
     const auto classes = parse_uint64(args[2]);
     if (!classes || (*classes & node_.config().notify_events) != *classes) return Next::end;
@@ -221,8 +231,7 @@ bool LinkedClient::log_in_with_any(std::span<const std::string_view> passwords) 
   for (const std::string_view password : passwords) {
     auto user = node_.server().users.authenticate(access::kDefaultUser, password);
     if (user == nullptr) continue;
-    session().user = std::move(user);
-    session().authenticated = true;
+    session().log_in(std::move(user), true);
     logged_in(access::kDefaultUser, password);
     return true;
   }
@@ -379,9 +388,34 @@ std::string LinkedClient::abridge(const link::Receipt& receipt, bool logged) {
 
 // --- State.
 
-// Opening a link needs no login, so a stranger could otherwise take an ID and receive the invalidations redirected to it.
+// A resumed link logs in by certificate too, because the first link may have been lost before its first note arrived. Any
+// note of a login then takes precedence.
+void LinkedClient::begin_login() {
+  if (server::log_in_as_any(node_.server(), session(), certified_users_)) {
+    const std::string_view words[] = {kNoteCommand, link::kCertified, session().user_name()};
+    return note(server::LinkNotes::kLogin, words);
+  }
+  if (!certified_users_.empty() && !replaying()) {
+    server::log_refused_certificate(node_.server(), session(), certified_users_.back());
+  }
+  logged_out();
+}
+
+// Without a note, the certificate would log the client in again when it resumes.
+void LinkedClient::logged_out() {
+  if (certified_users_.empty() || session().authenticated) return Link::logged_out();
+  static constexpr std::string_view kReset[] = {"RESET"};
+  note(server::LinkNotes::kLogin, kReset);
+}
+
 void LinkedClient::logged_in(std::string_view user, std::string_view password) {
   Link::logged_in(user, password);
+  restore_client_id();
+}
+
+// This waits for the login. Opening a link needs none, so a stranger could otherwise take an ID and receive the
+// invalidations redirected to it.
+void LinkedClient::restore_client_id() {
   if (link::is_client_id(former_client_id_))
     node_.server().set_client_id(session(), std::exchange(former_client_id_, 0));
 }

@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/command/command_table.h"
@@ -42,6 +43,9 @@ class LinkedClient final : public server::Link {
   void receipt_written(bool logged) { end().receipt_written(logged); }
   void run_queued(std::span<const std::string_view> args, const std::function<void()>& command);
   void logged_in(std::string_view user, std::string_view password) override;
+  void logged_out() override;
+  // Takes the user names that a trusted proxy has found in the client's certificate. Call it before the link opens.
+  void set_certified_users(std::vector<std::string> users) { certified_users_ = std::move(users); }
   void subscription_changed(std::string_view command, std::string_view name, bool subscribed) override;
   // Notes which keyspace notifications the client may receive, so that a successor without them disconnects it.
   void note_event_classes();
@@ -90,6 +94,8 @@ class LinkedClient final : public server::Link {
   Next replay_note(std::span<const std::string_view> args);
   void note_watched_keys(const Transaction& transaction);
   void restore_watched_keys();
+  void begin_login() override;
+  void restore_client_id();
   bool log_in_with_any(std::span<const std::string_view> passwords);                   // as the default user
   void note_read(std::span<const std::string_view> args, size_t begin, bool in_exec);  // its reply ends the payload
   void record_reads_before(std::span<const std::string_view> write);
@@ -107,12 +113,13 @@ class LinkedClient final : public server::Link {
   bool secret_transaction_ = false;        // a secret command is queued
   bool once_transaction_ = false;          // a command that must not be repeated is queued
   bool delayed_ = false;                   // the current request waits for other clients to be resumed
-  uint64_t former_client_id_ = 0;          // to be restored at the login
-  link::LinkId former_link_ = 0;           // that this one has resumed
-  bool has_quit_ = false;                  // a request has closed the connection
-  bool watches_ = false;                   // as noted
-  bool unreplicated_watch_ = false;        // a successor might restore other keys than the client is watching
-  size_t mirrored_keys_ = 0;               // of those that it is watching
+  std::vector<std::string> certified_users_;
+  uint64_t former_client_id_ = 0;    // to be restored at the login
+  link::LinkId former_link_ = 0;     // that this one has resumed
+  bool has_quit_ = false;            // a request has closed the connection
+  bool watches_ = false;             // as noted
+  bool unreplicated_watch_ = false;  // a successor might restore other keys than the client is watching
+  size_t mirrored_keys_ = 0;         // of those that it is watching
   bool unsealed_ = false, wrote_ = false;
   uint32_t event_classes_ = 0;  // as noted
   size_t subscriptions_ = 0;

@@ -5,9 +5,11 @@
 
 #include "common/base/random.h"
 #include "common/base/text.h"
+#include "common/link/certified_users.h"
 #include "common/link/client_id.h"
 #include "common/link/trunk_end.h"
 #include "common/log/log.h"
+#include "common/server/certificate_logins.h"
 #include "common/server/connection.h"
 #include "node/engine/admission.h"
 #include "node/engine/commit_gate.h"
@@ -26,6 +28,9 @@ constexpr Seconds kSilentPrimary{15};  // longer than between its pings
 constexpr size_t kMaxEnded = 100'000;
 constexpr std::string_view kNotFirst =
     "ERR PROXY must be the first command of a connection, and nothing may follow it before its reply";
+constexpr std::string_view kUntrustedProxy =
+    "DENIED The node does not accept logins by certificate from this proxy. The proxy must connect to it with TLS, and with a "
+    "certificate that has one of the node's tls-proxy-names.";
 constexpr std::string_view kInCluster = "NOPROTO A node in cluster mode accepts no proxy links";
 
 bool is_printable(std::string_view text) {
@@ -55,29 +60,40 @@ struct ProxyLinks::Greeting {
   bool local;
   Millis hold_time;
   std::optional<link::Claim> claim;
+  std::vector<std::string> certified_users;
 };
 
-// PROXY OPEN|RESUME|READ version origin LOCAL|REMOTE hold-time-ms [claim]
+// PROXY OPEN|RESUME|READ version origin LOCAL|REMOTE hold-time-ms [claim] [CERTIFIED users]
 std::optional<ProxyLinks::Greeting> ProxyLinks::read_greeting(Call& call) const {
   const auto refuse = [&](std::string_view error) { return call.reply.error(error), std::nullopt; };
   if (!is_first_command(call)) return refuse(kNotFirst);
+  // The proxy's own certificate may have logged this connection in. Its client must not inherit that, even if it is relayed.
+  call.server.log_out(call.session);
   if (call.args[2] != link::kVersion)
     return refuse("NOPROTO This node does not know that version of the link protocol");
   if (node_.cluster() != nullptr) return refuse(kInCluster);
   const std::string_view origin = call.args[3];
   const bool local = iequals(call.args[4], "local");
   const auto hold_time = parse_int64(call.args[5]);
-  const auto claim = call.argc() == 7 ? link::parse_claim(call.args[6]) : std::nullopt;
-  if (origin.size() > kMaxOrigin || !is_printable(origin) || !hold_time || *hold_time < 0 ||
-      (call.argc() > 6 && !claim)) {
+  const bool certified = call.argc() >= 8 && iequals(call.args[call.argc() - 2], link::kCertified);
+  const size_t argc = call.argc() - (certified ? 2 : 0);
+  const auto claim = argc == 7 ? link::parse_claim(call.args[6]) : std::nullopt;
+  auto users = certified ? link::parse_users(call.args.back()) : std::vector<std::string>();
+  if (origin.size() > kMaxOrigin || !is_printable(origin) || !hold_time || *hold_time < 0 || (argc > 6 && !claim) ||
+      !users) {
     return refuse("ERR syntax error");
   }
-  return Greeting{origin, local, std::min(Millis(*hold_time), HeldRequests::kMaxHoldTime), claim};
+  if (certified && !server::is_trusted_proxy(call.server, call.session)) {
+    server::log_refused_certificate(call.server, call.session, users->back());
+    return refuse(kUntrustedProxy);
+  }
+  return Greeting{origin, local, std::min(Millis(*hold_time), HeldRequests::kMaxHoldTime), claim, *std::move(users)};
 }
 
 void ProxyLinks::open(Call& call, bool resume) {
   const auto greeting = read_greeting(call);
   if (!greeting) return;
+  if (resume != greeting->claim.has_value()) return call.reply.error("ERR syntax error");
   if (const auto refused = refusal_to_open(resume)) return call.reply.error(*refused);
   if (!greeting->local && call.server.protects()) return call.reply.raw(server::Server::kProtectedModeReply);
 
@@ -135,6 +151,7 @@ std::unique_ptr<LinkedClient> ProxyLinks::add_link(Call& call, const Greeting& g
                                                            std::string(greeting.origin), greeting.local, resumed_from},
                                      greeting.hold_time);
   if (greeting.claim) client->set_former_link(greeting.claim->link);
+  client->set_certified_users(greeting.certified_users);
   links_[client->id()] = client.get();
   flow_.update_table_room();
   stream_.set_needed(true);

@@ -29,7 +29,8 @@ bool may_run(const access::User& user, const Arguments& arguments, const access:
 
 bool may_log_in(const access::User& user, uint32_t password_tag) {
   const auto matches = [password_tag](const std::string& hash) { return access::tag_of(hash) == password_tag; };
-  return user.on() && (user.nopass() || std::ranges::any_of(user.passwords(), matches));
+  return user.on() &&
+         (user.nopass() || password_tag == access::kCertificateTag || std::ranges::any_of(user.passwords(), matches));
 }
 
 bool locks_out(const Peer& peer, const access::User& before, const access::User* after,

@@ -91,6 +91,7 @@ constexpr OptionRow kOptionRows[] = {
     {"--tls-cert", "FILE", kInit | kQueries, &Request::tls_cert, "use TLS, with this certificate"},
     {"--tls-key", "FILE", kInit | kQueries, &Request::tls_key, "its private key"},
     {"--tls-ca", "FILE", kInit | kQueries, &Request::tls_ca, "the authority that has signed all certificates"},
+    {"--tls-verify-names", "", kQueries, &Request::tls_verify_names, "require that certificates name their hosts"},
 };
 
 std::string with_suffix(std::string_view name, std::string_view suffix) {

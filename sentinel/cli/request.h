@@ -24,7 +24,7 @@ struct Request {
   uint16_t port = 0;            // 0: not given
   int64_t timeout_seconds = 0;  // 0: no limit
   bool cache = false, generate_password = false, ask_password = false, yes = false;
-  bool json = false, watch = false, wait = false;
+  bool json = false, watch = false, wait = false, tls_verify_names = false;
 
   bool has_tls() const { return !tls_cert.empty(); }
 };

@@ -83,6 +83,33 @@ std::array<Credentials, 2> credentials_of(const Service& service, const std::str
           {of_group("auth-user"), of_group("auth-pass"), service.path_of("masterauth-file")}};
 }
 
+// One argument may have several names.
+std::vector<std::string> names_in(const config::Words& arguments) {
+  std::vector<std::string> names;
+  for (const std::string& argument : arguments) {
+    for (const std::string_view name : split(argument, ' ')) {
+      if (!name.empty()) names.emplace_back(name);
+    }
+  }
+  return names;
+}
+
+// Other files do not turn off the verification of names.
+Result<> apply_tls_arguments(const Request& request, std::optional<config::TlsOptions>& tls) {
+  if (request.has_tls()) {
+    const config::TlsOptions configured = tls.value_or(config::TlsOptions());
+    tls = {.cert_file = request.tls_cert,
+           .key_file = request.tls_key,
+           .ca_cert_file = request.tls_ca,
+           .verify_names = configured.verify_names,
+           .peer_names = configured.peer_names};
+  }
+  if (!request.tls_verify_names) return {};
+  if (!tls) return fail("--tls-verify-names needs TLS. Add --tls-cert, --tls-key and --tls-ca.");
+  tls->verify_names = true;
+  return {};
+}
+
 std::optional<config::TlsOptions> tls_of(const Service& service) {
   const ConfigText& config = service.config;
   const bool only_tls = service.role == Role::sentinel && config.port("port", kSentinelPort) == 0;
@@ -94,7 +121,9 @@ std::optional<config::TlsOptions> tls_of(const Service& service) {
                             .client_key_file = service.path_of("tls-client-key-file"),
                             .client_key_file_pass = config.value("tls-client-key-file-pass"),
                             .ca_cert_file = service.path_of("tls-ca-cert-file"),
-                            .ca_cert_dir = service.path_of("tls-ca-cert-dir")};
+                            .ca_cert_dir = service.path_of("tls-ca-cert-dir"),
+                            .verify_names = config.enables("tls-verify-names"),
+                            .peer_names = names_in(config.arguments("tls-peer-names"))};
 }
 
 }  // namespace
@@ -132,9 +161,7 @@ Result<Target> target_of(std::span<const Service> services, const Request& reque
     target.nodes.clear();
   }
   if (!request.password_file.empty()) target.for_sentinels = target.for_nodes = {"", "", request.password_file};
-  if (request.has_tls()) {
-    target.tls = {.cert_file = request.tls_cert, .key_file = request.tls_key, .ca_cert_file = request.tls_ca};
-  }
+  if (auto applied = apply_tls_arguments(request, target.tls); !applied) return std::unexpected(applied.error());
   return target;
 }
 

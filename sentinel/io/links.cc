@@ -71,6 +71,7 @@ void Links::look_up(const std::string& name) {
     } else {
       log::debug("{} does not resolve: {}", name, found.error().text);
     }
+    if (options_.encryption != nullptr && !addresses.empty()) resolved_[name] = addresses;
     listener_.name_resolved(name, addresses);
   });
 }
@@ -95,6 +96,9 @@ void Links::connect(const ConnectLink& wanted, bool resolve) {
   options.pushes = wanted.kind == LinkKind::pubsub;
   options.keepalive_seconds = options_.keepalive_seconds;
   options.encryption = options_.encryption;
+  for (const auto& [name, addresses] : resolved_) {
+    if (std::ranges::find(addresses, options.address.host) != addresses.end()) options.aliases.push_back(name);
+  }
   Open& open = links_[wanted.link] = {this, net::RespLink::open(io_, std::move(options), *this), wanted};
   greet(open);
 }

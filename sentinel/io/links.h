@@ -115,6 +115,8 @@ class Links final : private net::RespLink::Handler {
   std::map<Endpoint, std::string> refusals_;  // of what goes first on a connection; told once
   std::map<Endpoint, std::string> member_errors_;
   std::set<Endpoint> refused_;
+  // The last addresses of each name. The core dials an address, but the certificate there has the name.
+  std::map<std::string, std::vector<std::string>> resolved_;
 };
 
 }  // namespace holdfast::sentinel

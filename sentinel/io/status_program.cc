@@ -160,8 +160,10 @@ int run_status(std::span<const std::string> words) {
   static auto& io = *new boost::asio::io_context(net::kOneThread);
   std::optional<tls::Service> encryption;
   if (request->tls) {
-    const auto used = encryption.emplace(io).use(
-        {.cert_file = request->certificate, .key_file = request->key, .ca_cert_file = request->ca_certificate});
+    const auto used = encryption.emplace(io).use({.cert_file = request->certificate,
+                                                  .key_file = request->key,
+                                                  .ca_cert_file = request->ca_certificate,
+                                                  .verify_names = request->verify_names});
     if (!used) return refuse(used.error().text);
   }
   StatusClient client(io, request->sentinel, login, encryption ? &*encryption : nullptr);

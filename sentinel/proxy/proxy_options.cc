@@ -27,6 +27,8 @@ constexpr std::string_view kServerOptions[] = {"bind",
                                                "set-proc-title",
                                                "loglevel",
                                                "logfile",
+                                               "log-format",
+                                               "log-timestamp-format",
                                                "syslog-enabled",
                                                "proc-title-template",
                                                "syslog-ident",
@@ -36,7 +38,8 @@ constexpr std::string_view kServerOptions[] = {"bind",
 
 bool applies(const config::Option& option) {
   const std::string& name = option.name();
-  const bool tls = name.starts_with("tls-") && name != "tls-cluster" && !option.has(config::kNoEffect);
+  const bool tls =
+      name.starts_with("tls-") && name != "tls-cluster" && name != "tls-proxy-names" && !option.has(config::kNoEffect);
   return tls || std::ranges::find(kServerOptions, name) != std::end(kServerOptions);
 }
 

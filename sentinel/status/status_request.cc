@@ -20,7 +20,8 @@ const std::string_view kStatusUsage =
     "  --pass PASSWORD   the sentinel's password (also -a; prefer REDISCLI_AUTH, which ps does not show)\n"
     "  --pass-file FILE  take the password from a file, such as the sentinel's requirepass-file\n"
     "  --user NAME       an ACL user\n"
-    "  --tls             use TLS, with --cacert FILE --cert FILE --key FILE\n\n"
+    "  --tls             use TLS, with --cacert FILE --cert FILE --key FILE\n"
+    "  --verify-names    with --tls, require that the sentinel's certificate names its host\n\n"
     "Exit status: 0 if clients can write to all groups shown, 1 if not, 2 if the sentinel could not be queried.\n";
 
 namespace {
@@ -53,6 +54,7 @@ Result<StatusRequest> parse_status_request(std::span<const std::string> words, s
                                                          {"--json", &request.json},
                                                          {"--watch", &request.watch},
                                                          {"--tls", &request.tls},
+                                                         {"--verify-names", &request.verify_names},
                                                          {"--help", &request.help}};
   const std::pair<std::string_view, std::string*> texts[] = {
       {"--group", &request.group},      {"--user", &request.user},      {"--pass", &request.password},
@@ -82,6 +84,7 @@ Result<StatusRequest> parse_status_request(std::span<const std::string> words, s
   if (request.tls && (request.ca_certificate.empty() || request.certificate.empty() || request.key.empty())) {
     return fail("--tls needs --cacert, --cert and --key");
   }
+  if (request.verify_names && !request.tls) return fail("--verify-names needs --tls");
   return request;
 }
 

@@ -14,7 +14,7 @@ struct StatusRequest {
   Endpoint sentinel{"127.0.0.1", 26379};
   std::string user, password;  // "": does not log in
   std::string password_file;   // replaces `password`
-  bool tls = false;
+  bool tls = false, verify_names = false;
   std::string ca_certificate, certificate, key;  // files, for TLS
   std::string group;                             // "": all
   bool history = false;                          // only the last failovers, and all that are known of them

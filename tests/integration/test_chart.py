@@ -26,7 +26,7 @@ EVERYTHING = {
     "redisVersion": "8.0.1",
     "image": {"tag": "1.0", "pullSecrets": ["registry"]},
     "auth": {"existingSecret": "own", "existingSecretKey": "redis-password"},
-    "tls": {"existingSecret": "certificate", "authClients": True},
+    "tls": {"existingSecret": "certificate", "authClients": True, "peerNames": ["shop.example.com", ".sites.example.com"]},
     "persistence": {"storageClass": "fast"},
     "node": {"config": 'appendfsync always\r\nsave ""\r\n'},
     "sentinel": {"config": "sentinel parallel-syncs mymaster 2\nsentinel busy-timeout mymaster 0\nsentinel sick-timeout mymaster 0"},
@@ -106,6 +106,12 @@ def test_each_container_accepts_its_config_file(values, tmp_path):
         assert done.returncode == 0, done.stdout + done.stderr
 
 
+def test_peer_names_make_all_three_programs_verify_names() -> None:
+    lines = r"tls-verify-names yes\ntls-peer-names a.test .b.test\n"
+    assert str(render({"tls": {"existingSecret": "certificate", "peerNames": ["a.test", ".b.test"]}})).count(lines) == 3
+    assert "tls-verify-names" not in str(render({"tls": {"existingSecret": "certificate"}}))
+
+
 @pytest.mark.parametrize("secret, option", [("", "proxy-read-port"), ("certificate", "proxy-read-tls-port")])
 def test_the_read_service_leads_to_the_read_port_and_the_programs_get_their_zone(secret: str, option: str) -> None:
     objects = render({"tls": {"existingSecret": secret}, "replicaReads": {"preferSameZone": True}})
@@ -156,6 +162,7 @@ def test_objects_that_are_restored_into_another_namespace_name_only_its_services
     ({"backup": {"schedule": "@daily"}}, "backup.existingClaim"),
     ({**BACKUP, "fullnameOverride": "a" * 46}, "backup.schedule"),
     ({"tls": {"announceHostnames": True}}, "tls.announceHostnames"),
+    ({"tls": {"peerNames": ["shop.example.com"]}}, "tls.peerNames"),
     ({"auth": {"enabled": False, "usersSecret": "users"}}, "auth.usersSecret"),
     ({"auth": {"password": "a", "usersSecret": "users"}, "node": {"config": "user app on"}}, "auth.usersSecret"),
     ({"retiring": 3}, "retiring"),

@@ -87,6 +87,8 @@ RECORDS = [*each("CLUSTER FLUSHSLOT 1 {}", ["ASYNC", "SYNC"]), "CLUSTER SYNCSLOT
 PROXY_OPENS = [*each("PROXY OPEN 1 client {} 1000", ["LOCAL", "REMOTE"]), "PROXY WATCH", "PROXY STATUS", "PROXY TRUNK 1",
                "PROXY READ 1 client LOCAL 1000", f"PROXY READ 1 client REMOTE 1000 link-id-{'1' * 40}0000"]
 PROXY_RESUMES = each(f"PROXY RESUME 1 client {{}} 1000 link-id-{'1' * 40}0000", ["LOCAL", "REMOTE"])
+# These need a trusted proxy's certificate, as in test_certificate_logins.py.
+PROXY_CERTIFIED = [f"{call} CERTIFIED \x03app" for call in (PROXY_OPENS[0], PROXY_OPENS[-1], PROXY_RESUMES[0])]
 SITE_CALLS = ["SITE HELP", "SITE WAIT 1", "SITE FORGET virginia", "SITE HELLO greeting", "SITE JOIN paris"]
 DETACH = ["SAVE", "DATASET RESTORE dump.rdb DETACH"]
 
@@ -119,7 +121,8 @@ def uncalled(program, calls):
 
 
 def test_the_calls_cover_the_reference():
-    node_calls = [*NODE_CALLS, *CANCELLED_SAVE, SHUTDOWN, *CLUSTER_CALLS, *RECORDS, *PROXY_OPENS, *PROXY_RESUMES, *SITE_CALLS, *DETACH]
+    node_calls = [*NODE_CALLS, *CANCELLED_SAVE, SHUTDOWN, *CLUSTER_CALLS, *RECORDS, *PROXY_OPENS, *PROXY_RESUMES, *PROXY_CERTIFIED,
+                  *SITE_CALLS, *DETACH]
     assert not uncalled("node", node_calls) + uncalled("sentinel", SENTINEL_CALLS)
 
 
@@ -156,6 +159,8 @@ def test_a_node_accepts_the_calls_of_a_proxy(space):
         assert not errors(Bare(node.port), [call])
     for call in PROXY_RESUMES:
         assert errors(Bare(node.port), [call]) == {call: b"REFUSED unknown_history"}
+    for call in PROXY_CERTIFIED:
+        assert b"tls-proxy-names" in errors(Bare(node.port), [call])[call]
 
 
 def test_a_site_accepts_the_calls(space: Workspace) -> None:

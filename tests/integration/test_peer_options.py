@@ -20,8 +20,6 @@ PLACES = {"port", "dir", "bind"}
 # What CONFIG SET may refuse although a peer accepts it, and the cause that it must name.
 REFUSED = {
     ("import-mode", "yes"): "keys still expire",
-    ("tls-auth-clients-user", "CN"): "default user's permissions",
-    ("tls-auth-clients-user", "URI"): "default user's permissions",
 }
 
 

@@ -13,6 +13,10 @@ tls-key-file /etc/holdfast/tls/tls.key
 tls-ca-cert-file /etc/holdfast/tls/ca.crt
 tls-auth-clients {{ ternary "yes" "no" (eq $.Values.tls.authClients true) }}
 tls-replication yes
+{{- with $.Values.tls.peerNames }}
+tls-verify-names yes
+tls-peer-names {{ join " " . }}
+{{- end }}
 {{- else }}
 port {{ index . 1 }}
 {{- end }}

@@ -95,7 +95,7 @@
 {{- fail "A node cannot take users from both auth.usersSecret and node.config. Move them all to the Secret." }}
 {{- end }}
 
-{{- range $key := list "authClients" "announceHostnames" }}
+{{- range $key := list "authClients" "announceHostnames" "peerNames" }}
 {{- if and (get $.Values.tls $key) (not $.Values.tls.existingSecret) }}
 {{- fail (printf "tls.%s has no effect without a certificate. Set tls.existingSecret." $key) }}
 {{- end }}

@@ -50,9 +50,9 @@ constexpr CommandRow kOpeningRows[] = {
       .group = "connection",
       .since = "7.4.0"},
      server::adapted<Call, server::help_command>},
-    {opening("open", 6), open<false>},
+    {opening("open", -6), open<false>},
     {opening("read", -6), pass_to_links<&LinkControl::open_read_only>},
-    {opening("resume", 7), open<true>},
+    {opening("resume", -7), open<true>},
     {opening("status", 2), pass_to_links<&LinkControl::report_status>},
     {opening("trunk", 3), pass_to_links<&LinkControl::open_trunk>},
     {opening("watch", 2), pass_to_links<&LinkControl::watch>},
@@ -67,11 +67,11 @@ proxy
   Turns a connection into a link of Holdfast's proxy
 proxy|help
   Lists the subcommands
-proxy|open version origin place=(LOCAL | REMOTE) hold-time:integer
+proxy|open version origin place=(LOCAL | REMOTE) hold-time:integer [CERTIFIED users]
   Opens a link for a new client; the proxy sends it
-proxy|read version origin place=(LOCAL | REMOTE) hold-time:integer [claim]
+proxy|read version origin place=(LOCAL | REMOTE) hold-time:integer [claim] [CERTIFIED users]
   Opens or resumes a read-only link, on a primary or a replica; the proxy sends it
-proxy|resume version origin place=(LOCAL | REMOTE) hold-time:integer claim
+proxy|resume version origin place=(LOCAL | REMOTE) hold-time:integer claim [CERTIFIED users]
   Opens a link for a client whose previous link was lost; the proxy sends it
 proxy|status
   Reports whether the node can serve read-only links; the proxy sends it

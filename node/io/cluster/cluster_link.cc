@@ -35,6 +35,7 @@ ClusterLink::~ClusterLink() = default;
 void ClusterLink::connect(const std::string& host, uint16_t port, const std::string& source_ip,
                           net::Encryption* encryption) {
   encryption_ = encryption;
+  host_ = host;
   source_ip_ = source_ip;
   boost::system::error_code error;
   const auto address = boost::asio::ip::make_address(host, error);
@@ -92,7 +93,7 @@ void ClusterLink::encrypt(int fd, net::Encryption& encryption) {
     if (!transport) return self->end(LinkEnd::lost);
     self->open_stream(std::move(*transport));
   };
-  handshake_ = encryption.connect(fd, done);
+  handshake_ = encryption.connect(fd, {host_}, done);
 }
 
 void ClusterLink::adopt(std::unique_ptr<net::Transport> transport) {

@@ -79,7 +79,7 @@ class ClusterLink final : public std::enable_shared_from_this<ClusterLink>, priv
   Owner* owner_;  // null after close()
   net::Resolver resolver_;
   std::vector<Tcp::endpoint> endpoints_;  // to try, the next one last
-  std::string source_ip_;
+  std::string host_, source_ip_;
   net::Socket socket_;  // until it is connected
   net::Encryption* encryption_ = nullptr;
   std::optional<net::Encryption::HandshakeId> handshake_;  // under way

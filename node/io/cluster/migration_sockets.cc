@@ -89,7 +89,7 @@ std::unique_ptr<MigrationSockets::Connection> MigrationSockets::open(const Migra
     if (begun) ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
     if (error == 0 && encryption_ != nullptr) {
       net::set_no_delay(fd, true);
-      return std::make_unique<Connection>(encryption_->connected(fd));
+      return std::make_unique<Connection>(encryption_->connected(fd, {host}));
     }
     auto connection = std::make_unique<Connection>(std::make_unique<net::SocketTransport>(fd));
     if (error == 0) {

@@ -87,6 +87,7 @@ void SettingsDriver::dataset_loaded() {
                 machine_.table().size());
   }
   settle();
+  node_.server().certificate_logins.retry();
 }
 
 // Options are not applied while a turn ends, because that reconfigures the server.
@@ -106,6 +107,7 @@ void SettingsDriver::end_turn() {
 
 void SettingsDriver::tick() {
   constexpr Seconds kReviewPeriod{1};
+  node_.server().certificate_logins.retry();
   if (machine_.table().empty() || node_.is_replica() || node_.in_transaction()) return;
   const Instant now = node_.server().now();
   if (now - reviewed_at_ < kReviewPeriod || !obstacle().empty()) return;

@@ -51,6 +51,7 @@ struct PrimaryLink::Connection final : std::enable_shared_from_this<Connection>,
   explicit Connection(PrimaryLink& link) : link(link), socket(link.env_.io), input(kReadBuffer) {}
 
   PrimaryLink& link;
+  std::string host;                         // as configured
   tcp::socket socket;                       // until it is connected; then
   net::Encryption* shakes_hands = nullptr;  // with the primary, if there is TLS; then
   net::Encryption::HandshakeId handshake = 0;
@@ -168,6 +169,7 @@ void PrimaryLink::perform(Notice& notice) { log::write(notice.level, notice.text
 
 void PrimaryLink::perform(link_action::Connect& action) {
   const auto connection = std::make_shared<Connection>(*this);
+  connection->host = action.to.host;
   connection_ = connection;
   error_code not_numeric;
   const auto address = asio::ip::make_address(action.to.host, not_numeric);
@@ -205,7 +207,7 @@ void PrimaryLink::connect_to(std::shared_ptr<Connection> connection, const tcp::
       connected(connection, std::move(*transport));
     };
     connection->shakes_hands = env_.config.encryption;
-    connection->handshake = connection->shakes_hands->connect(fd, done);
+    connection->handshake = connection->shakes_hands->connect(fd, {connection->host}, done);
   };
   if (failed) {
     asio::post(env_.io, [tried, failed] { tried(failed); });

@@ -94,6 +94,11 @@ Result<GroupClient> GroupClient::open(Target target, const access::Passwords& pa
   if (target.tls) {
     client.encryption_ = std::make_shared<tls::Service>(event_loop());
     if (const auto used = client.encryption_->use(*target.tls); !used) return fail("{}", printable(used.error().text));
+    std::vector<std::string> hosts;
+    for (const Server& sentinel : target.sentinels) {
+      if (!sentinel.member.empty()) hosts.push_back(sentinel.address.host);
+    }
+    client.encryption_->set_member_hosts(std::move(hosts));
   }
   client.target_ = std::move(target);
   return client;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/base/text.h"
+#include "common/link/certified_users.h"
 #include "common/link/client_id.h"
 #include "common/link/node_status.h"
 #include "common/resp/reply.h"
@@ -30,6 +31,9 @@ constexpr Millis kOverdue{250};  // a client that leaves sooner did not mean to 
 constexpr std::string_view kProtected =
     "-DENIED The proxy is running in protected mode, and the primary would take this remote client for a local one. "
     "Set a password on the primary, and then set 'protected-mode no' in the proxy's config file.";
+constexpr std::string_view kCannotCertify =
+    "-DENIED The primary does not support proxy links, so the proxy cannot log this client in by its certificate. "
+    "Connect to the primary directly, or remove tls-auth-clients-user from the proxy's config file.";
 
 bool starts_with_any(std::string_view text, std::initializer_list<std::string_view> prefixes) {
   return std::ranges::any_of(prefixes, [&](std::string_view prefix) { return text.starts_with(prefix); });
@@ -149,10 +153,12 @@ void ProxiedClient::greet(const Greeting& greeting, Instant now) {
     claim_->in_flight = sent_ > answered_;
     words.emplace_back(claim = link::text_of(*claim_));
   }
+  if (!greeting.certified_users.empty()) words.insert(words.end(), {link::kCertified, greeting.certified_users});
   std::string command;
   resp::Writer(command).command(words);
   to_node_.append(command);
   may_relay_ = greeting.may_relay;
+  certified_ = !greeting.certified_users.empty();
   passwords_ = greeting.passwords;
   last_error_ = {};
   state_ = State::greeting;
@@ -167,6 +173,9 @@ void ProxiedClient::take_answer(std::string_view line) {
     end(reason_for(*refusal));
   } else if (!read_only_ && starts_with_any(line, {"-ERR unknown command", "-NOPROTO", "-NOAUTH", "-NOPERM"})) {
     begin_relay();
+  } else if (certified_ && starts_with_any(line, {"-DENIED", "-ERR wrong number", "-ERR syntax"})) {
+    // The node does not trust this proxy, or runs 0.5.0. Retrying would make it look down to the other clients too.
+    claim_ ? end(Disconnect::state) : refuse(line);
   } else if (claim_ || (read_only_ && !line.starts_with("-DENIED")) ||
              starts_with_any(line, {"-TRYAGAIN", "-LOADING", "-BUSY"})) {
     try_again(resp::without_arguments(line.substr(1)));
@@ -178,6 +187,7 @@ void ProxiedClient::take_answer(std::string_view line) {
 void ProxiedClient::begin_relay() {
   if (claim_) return end(Disconnect::relayed);
   if (!may_relay_) return refuse(kProtected);
+  if (certified_) return refuse(kCannotCertify);
   state_ = State::relayed;
   to_node_ = std::exchange(input_, {});
   answered_ = received_;

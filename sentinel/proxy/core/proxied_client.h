@@ -42,6 +42,7 @@ class ProxiedClient {
     bool may_relay = true;    // false: a relay would get it past the primary's protected mode
     Millis hold_time{0};
     const KnownPasswords* passwords = nullptr;  // must outlive the client
+    std::string_view certified_users{};         // from its certificate; see link::text_of_users()
   };
 
   explicit ProxiedClient(Instant now) : held_since_(now), waiting_since_(now) {}
@@ -174,6 +175,7 @@ class ProxiedClient {
   std::optional<Disconnect> disconnect_;
   bool read_only_ = false;
   bool may_relay_ = true;
+  bool certified_ = false;  // not saved, because a takeover passes no client with TLS
   bool pins_tracking_ = false;
   uint64_t foreign_cursor_ = 0;
   bool accepted_ = false;   // the primary has answered the greeting, and frames follow

@@ -5,6 +5,8 @@
 
 #include <utility>
 
+#include "common/link/certified_users.h"
+#include "common/net/peer_certificate.h"
 #include "common/net/socket.h"
 #include "sentinel/proxy/core/link_silence.h"
 
@@ -63,6 +65,8 @@ Client::Client(boost::asio::io_context& io, Owner& owner, uint64_t id, std::uniq
   // The path of a unix socket may have any characters, and says nothing about the client.
   const std::string name = net::peer_name(transport->fd());
   origin_ = name.ends_with(":0") ? "unixsocket" : name;
+  if (const auto certificate = transport->peer_certificate())
+    certified_users_ = link::text_of_users(certificate->user_names());
   client_.open(io, std::move(transport));
   if (!has_client()) close_client();
 }
@@ -74,7 +78,8 @@ void Client::connected(std::unique_ptr<net::Transport> transport, const ProxyOpt
   const bool may_relay = local_ || !options.protected_mode || !net::peer_is_loopback(transport->fd());
   node_.open(io_, std::move(transport));
   node_heard_ = now;
-  if (node_.stream != nullptr) core.greet({origin_, local_, may_relay, options.hold_time, &passwords}, now);
+  if (node_.stream != nullptr)
+    core.greet({origin_, local_, may_relay, options.hold_time, &passwords, certified_users_}, now);
 }
 
 trunk::Channel* Client::channel() const {

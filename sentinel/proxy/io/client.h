@@ -123,6 +123,7 @@ class Client {
   std::unique_ptr<Drain> drain_;
   Instant node_heard_;
   std::string origin_ = "proxy";
+  std::string certified_users_;   // A takeover does not save this, because it passes no client with TLS.
   ByteQueue* batched_ = nullptr;  // the queue of the last output_for_batch()
   Side client_{*this}, node_{*this};
 };

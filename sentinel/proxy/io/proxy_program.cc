@@ -3,8 +3,10 @@
 #include <malloc.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "common/base/text.h"
 #include "common/base/version.h"
@@ -81,6 +83,9 @@ int run(const Invocation& invocation, const ProxyOptions& options, FileSystem& f
   auto encryption = std::make_unique<tls::Service>(io);
   if (options.as_server().uses_tls()) {
     if (auto used = encryption->use(options.tls); !used) return invocation.give_up({used.error().text});
+    std::vector<std::string> hosts(options.sentinels.size());
+    std::ranges::transform(options.sentinels, hosts.begin(), &Endpoint::host);
+    encryption->set_member_hosts(std::move(hosts));
   }
   ProxyPasswords passwords(fs, options);
   if (const auto loaded = server::check_none(passwords.load()); !loaded) return config::exit_code_for(loaded.error());

@@ -1,5 +1,7 @@
 """Certificates for tests of TLS: an authority in a folder, and what it has signed."""
 
+import socket
+import ssl
 import subprocess
 
 
@@ -19,12 +21,13 @@ class Certificates:
     def openssl(self, *arguments):
         subprocess.run(["openssl", *map(str, arguments)], check=True, capture_output=True)
 
-    def sign(self, name, days=100, kind=("ec", "-pkeyopt", "ec_paramgen_curve:P-256")):
-        """Writes <name>.crt and <name>.key (again). The certificate and the key."""
+    def sign(self, name, days=100, kind=("ec", "-pkeyopt", "ec_paramgen_curve:P-256"), subject="", names=""):
+        """Writes <name>.crt and <name>.key (again), and returns both. `names` are alternative names, such as "DNS:a,IP:::1"."""
         certificate, key, request = (self.folder / f"{name}.{suffix}" for suffix in ("crt", "key", "csr"))
-        self.openssl("req", "-newkey", *kind, "-nodes", "-subj", f"/CN={name}", "-keyout", key, "-out", request)
+        self.openssl("req", "-newkey", *kind, "-nodes", "-subj", subject or f"/CN={name}", "-keyout", key, "-out", request,
+                     *(["-addext", f"subjectAltName={names}"] if names else []))
         self.openssl("x509", "-req", "-in", request, "-CA", self.authority, "-CAkey", self.folder / f"{self.name}.key",
-                     "-CAcreateserial", "-days", days, "-out", certificate)
+                     "-CAcreateserial", "-copy_extensions", "copy", "-days", days, "-out", certificate)
         return certificate, key
 
     def sign_for(self, name, begin, end):
@@ -58,6 +61,14 @@ class Certificates:
         authority, certificate, key = map(str, self.client_files(name))
         return {"ssl": True, "ssl_ca_certs": authority, "ssl_certfile": certificate, "ssl_keyfile": key,
                 "ssl_check_hostname": False}
+
+    def connect(self, port: int, name: str, seconds: float) -> ssl.SSLSocket:
+        """Returns a connection to this loopback port that has presented the certificate `name`."""
+        authority, certificate, key = self.client_files(name)
+        context = ssl.create_default_context(cafile=authority)
+        context.check_hostname = False
+        context.load_cert_chain(certificate, key)
+        return context.wrap_socket(socket.create_connection(("127.0.0.1", port), seconds))
 
     def cli(self, name="client"):
         """Arguments for redis-cli and redis-benchmark."""

@@ -77,10 +77,10 @@ TEST_F(LoaderTest, AcceptsTheOptionsOfBundledModules) {
 }
 
 TEST_F(LoaderTest, StatesTheConsequenceOfASafeguardThatDoesNotHold) {
-  const LoadReport report = load_text("tls-auth-clients-user CN\n");
+  const LoadReport report = load_text("import-mode yes\n");
   ASSERT_TRUE(report.ok());
-  EXPECT_TRUE(start_warnings(report).back().contains("default user's permissions"));
-  EXPECT_EQ(start_warnings(load_text("tls-auth-clients-user off\n")).size(), 1u);
+  EXPECT_TRUE(start_warnings(report).back().contains("keys still expire"));
+  EXPECT_EQ(start_warnings(load_text("import-mode no\n")).size(), 1u);
 }
 
 TEST_F(LoaderTest, ShowsALineWithAWrongSignUnlessItHoldsASecret) {

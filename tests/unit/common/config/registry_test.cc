@@ -66,10 +66,10 @@ TEST_F(RegistryTest, SetAcceptsAnOptionOfALaterVersionWithAWarning) {
 }
 
 TEST_F(RegistryTest, SetRefusesASafeguardThatWouldNotHold) {
-  EXPECT_TRUE(reason("tls-auth-clients-user", "CN").contains("default user's permissions"));
+  EXPECT_TRUE(reason("cluster-bus-port-protected-mode", "yes").contains("accepts any host"));
   EXPECT_TRUE(reason("import-mode", "yes").contains("keys still expire"));
   EXPECT_EQ(get("import-mode"), "(0 values)");
-  EXPECT_EQ(set({{"tls-auth-clients-user", "OFF"}, {"import-mode", "no"}}), "OK");
+  EXPECT_EQ(set({{"cluster-bus-port-protected-mode", "NO"}, {"import-mode", "no"}}), "OK");
 }
 
 TEST_F(RegistryTest, ShowsValuesAsRedisDoes) {

@@ -12,6 +12,7 @@
 #include <fstream>
 #include <iterator>
 #include <string>
+#include <utility>
 
 #include "common/config/tls_options.h"
 
@@ -33,8 +34,8 @@ class Certificates {
   void write(const std::string& file, const std::string& text) const { std::ofstream(path(file)) << text; }
 
   // Writes <name>.crt and <name>.key; valid for so many seconds from now, since an hour ago. `usage`: "" for any, or
-  // "serverAuth" and the like.
-  void make(const std::string& name, long valid_s = 1'000'000, const char* usage = "") const {
+  // "serverAuth" and the like. `names`: its alternative names, such as "DNS:a,IP:::1".
+  void make(const std::string& name, long valid_s = 1'000'000, const char* usage = "", const char* names = "") const {
     EVP_PKEY* key = EVP_EC_gen("P-256");
     X509* certificate = X509_new();
     ASN1_INTEGER_set(X509_get_serialNumber(certificate), 1);
@@ -45,8 +46,9 @@ class Certificates {
     X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC, reinterpret_cast<const unsigned char*>(name.c_str()), -1,
                                -1, 0);
     X509_set_issuer_name(certificate, subject);
-    if (*usage != '\0') {
-      X509_EXTENSION* extension = X509V3_EXT_conf_nid(nullptr, nullptr, NID_ext_key_usage, usage);
+    for (const auto& [id, value] : {std::pair(NID_ext_key_usage, usage), std::pair(NID_subject_alt_name, names)}) {
+      if (*value == '\0') continue;
+      X509_EXTENSION* extension = X509V3_EXT_conf_nid(nullptr, nullptr, id, value);
       X509_add_ext(certificate, extension, -1);
       X509_EXTENSION_free(extension);
     }

@@ -82,7 +82,7 @@ TEST_F(HandshakesTest, ALinkThatIsClosedAtOnceLeavesNoSocketEither) {
     int ends[2] = {};
     ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
     others.push_back(ends[1]);
-    service_.give_up(service_.connect(ends[0], [&](const Result<std::unique_ptr<net::Transport>>&) { ++ended; }));
+    service_.give_up(service_.connect(ends[0], {}, [&](const Result<std::unique_ptr<net::Transport>>&) { ++ended; }));
   }
   run_until([&] { return ended == kPairs; }, "all have ended");
   for (const int fd : others) ::close(fd);
@@ -92,8 +92,8 @@ TEST_F(HandshakesTest, WhoWaitsInVainForAPlainPortIsToldSo) {
   int ends[2] = {};
   ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
   std::string reason;
-  const auto id =
-      service_.connect(ends[0], [&](const Result<std::unique_ptr<net::Transport>>& it) { reason = it.error().text; });
+  const auto id = service_.connect(
+      ends[0], {}, [&](const Result<std::unique_ptr<net::Transport>>& it) { reason = it.error().text; });
   const auto patience = std::chrono::steady_clock::now() + std::chrono::milliseconds(1100);
   run_until([&] { return std::chrono::steady_clock::now() > patience; }, "a sentinel's patience ends");
   service_.give_up(id);
