@@ -60,7 +60,6 @@ def test_a_score_of_negative_zero_is_zero_on_every_node(space: Workspace) -> Non
 
 WRITES = {
     "members_with_unequal_scores": "ZADD @ 1 z 2 a 3 b 4 c 5 d 6 e 7 y 8 f;ZREMRANGEBYLEX @ [b [e",
-    "a_read_beyond_the_limit_for_strings": "BITFIELD @ SET u8 0 65 GET u8 100000000",
     "others": f"SET @:large {'x' * 2_000_000};SADD @:set 3 1 2 10 7;SPOP @:set 2;SORT @:set BY nosort STORE @:list;SADD @:set -0 007;"
               "RPUSH @:list -0 0 00;LREM @:list 0 0;HSET @:hash a -0 b 1.50;HINCRBYFLOAT @:hash b 0.1;ZADD @:zset 5e-324 a 1e19 b -inf c;"
               "JSON.SET @:json $ [-0.0,-0,1.0,1e19,18446744073709551615,5e-324]",

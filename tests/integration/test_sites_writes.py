@@ -24,7 +24,7 @@ TICK = "DEBUG SLEEP 0.003"  # The sites share a clock, so what follows this is l
 CONCURRENT = [
     ("", "SET @ a", "SET @ b", "GET @", "b"),
     ("SET @ x", "APPEND @ a", "APPEND @ b", "GET @", "xb"),
-    ("SETBIT @ 0 1", "SETBIT @ 1 1", "SETBIT @ 2 1", "BITFIELD_RO @ GET u3 0", [0b101]),
+    ("SET @ xx", "SETRANGE @ 0 a", "SETRANGE @ 1 b", "GET @", "xb"),
     ('JSON.SET @ $ {"a":1,"b":1}', "JSON.NUMINCRBY @ $.a 1", "JSON.SET @ $.b 5", "JSON.GET @", '{"a":1,"b":5}'),
     # Counters
     ("", "INCR @", "DECRBY @ 5", "GET @", "-4"),
@@ -243,7 +243,8 @@ def test_refusals_begin_with_the_site_name_and_leave_a_way_to_found_the_dataset(
             "XADD stream * f 1; XGROUP CREATE stream g 0; BF.ADD filter b; PFADD sketch a; LINSERT list BEFORE a b; SWAPDB 0 1;"
             "HEXPIRE hash 5 FIELDS 1 f; HGETEX hash EX 5 FIELDS 1 f; HSETEX hash EX 5 FIELDS 1 f 1; CLUSTER FLUSHSLOT 1;"
             "TRIMSLOTS RANGES 1 0 1; EVAL redis.set_repl(redis.REPL_NONE) 0; EVAL redis.call('FLUSHDB') 0; APPEND full x;"
-            f"SETRANGE large 0 y; SETBIT new {8 * MB} 1; BITFIELD large SET u8 0 1; JSON.SET doc $.a 1; JSON.MSET new $ 1 doc $.a 1;"
+            "SETBIT new 0 1; BITFIELD new SET u8 0 1; BITFIELD new GET u8 0 INCRBY u8 0 1; EVAL redis.call('SETBIT','new',0,1) 0;"
+            "SETRANGE large 0 y; JSON.SET doc $.a 1; JSON.MSET new $ 1 doc $.a 1;"
             "JSON.MERGE doc $ {}; JSON.ARRAPPEND doc $.a 1; JSON.DEL doc $.a"
         ) + [("RESTORE", "new", 0, payload) for payload in payloads]
 

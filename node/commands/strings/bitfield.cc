@@ -125,11 +125,15 @@ void bitfield_generic(Call& call, bool read_only) {
   }
   const bool writes = end > 0;
   if (writes && read_only) return call.reply.error("ERR BITFIELD_RO only supports the GET subcommand");
+  if (writes && at_site(call)) {
+    return call.reply.error(unsupported_at_site(
+        "BITFIELD with SET or INCRBY",
+        "keeping only one site's bitmap would lose fields. Use a hash instead, with HSET and HINCRBY"));
+  }
   const Entry* entry = writes ? call.keys.find(call.db(), call.args[1]) : call.keys.read(call.db(), call.args[1]);
   if (!string_or_none(call, entry)) return;
   Value::Scratch scratch;
   const std::string_view bytes = entry == nullptr ? std::string_view() : entry->bytes(scratch);
-  if (writes && !record_string_edit(call, call.args[1], std::max<uint64_t>(end, bytes.size()))) return;
   const bool grows = writes && bytes.size() < end;
   call.reply.array(operations.size());
   // Operations before the first change only reply, so that reading never copies the string.

@@ -45,8 +45,6 @@ void setbit(Call& call) {
   if (!on) return;
   const Entry* entry = call.keys.find(call.db(), call.args[1]);
   if (!string_or_none(call, entry)) return;
-  const uint64_t length = entry == nullptr ? 0 : entry->value().length();
-  if (!record_string_edit(call, call.args[1], std::max<uint64_t>(length, (*offset >> 3) + 1))) return;
   const auto write = [&](MutableText& text) {
     text.grow((*offset >> 3) + 1);
     set_bit({text.data(), text.size()}, *offset, *on == 1);

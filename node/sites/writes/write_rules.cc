@@ -9,7 +9,7 @@ namespace {
 constexpr WriteRule kWriteRules[] = {
     {WriteRule::Kind::merged,
      "append bitfield bitop decr decrby getdel getex getset incr incrby incrbyfloat increx mset msetex msetnx psetex set "
-     "setbit setex setnx setrange"},
+     "setex setnx setrange"},
     {WriteRule::Kind::merged,
      "copy del delex delifeq expire expireat migrate move persist pexpire pexpireat rename renamenx restore "
      "restore-asking sort unlink"},
@@ -27,7 +27,10 @@ constexpr WriteRule kWriteRules[] = {
     {WriteRule::Kind::local, "function|delete function|flush function|load function|restore"},
     {WriteRule::Kind::refused, "bf.add bf.insert bf.loadchunk bf.madd bf.reserve",
      "keeping only one site's Bloom filter would cause false negatives"},
-    {WriteRule::Kind::refused, "pfadd pfdebug pfmerge", "keeping only one site's HyperLogLog would cause undercounts"},
+    {WriteRule::Kind::refused, "setbit",
+     "keeping only one site's bitmap would lose bits. Use a set instead, with SADD and SCARD"},
+    {WriteRule::Kind::refused, "pfadd pfdebug pfmerge",
+     "keeping only one site's HyperLogLog would cause undercounts. Use a set instead, with SADD and SCARD"},
     {WriteRule::Kind::refused,
      "xack xackdel xadd xautoclaim xcfgset xclaim xdel xdelex xgroup|create xgroup|createconsumer xgroup|delconsumer "
      "xgroup|destroy xgroup|setid xidmprecord xnack xreadgroup xsetid xtrim",
