@@ -5,6 +5,10 @@
 strictMode: true
 redisVersion: 7.4.0
 
+# This has no effect without sites.name.
+sites:
+  forwardPubSub: true
+
 monitoring:
   auth:
     enabled: true

@@ -247,6 +247,8 @@ sites:
   #     paris: ["paris.example.com:6379"]
   #     virginia: ["virginia.example.com:6379"]
   peers: {}
+  # Send Pub/Sub messages to the other sites too. values-recommended.yaml turns this on.
+  forwardPubSub: false
   # The password of the user `site`, which must be the same at all sites. The chart defines that user, unless you have an
   # auth.usersSecret; then add the line `user site on >password +site|hello` to it. After a change, restart the members.
   password: ""

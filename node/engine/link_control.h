@@ -31,7 +31,8 @@ class LinkControl {
   virtual void report_status(Call& call) = 0;      // PROXY STATUS
   // Applies a PING from the primary or the AOF. Returns false if its argument is no record (node/proxy/stream_record.h).
   virtual bool apply_record(Call& call) = 0;
-  virtual void published(Call& call, bool to_shard) = 0;
+  // Reports a message that is about to enter the replication stream. `replayed`: it comes from this node's primary.
+  virtual void published(std::string_view channel, std::string_view text, bool to_shard, bool replayed) = 0;
   // Reports a keyspace notification. `received`: it has reached a subscriber.
   virtual void notified(std::string_view channel, std::string_view text, bool received) = 0;
   // Passes a script that a link uses on to the replicas, so that its client can go on calling it after a failover.

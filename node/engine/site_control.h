@@ -9,6 +9,7 @@
 #include "common/base/result.h"
 #include "common/session/session.h"
 #include "common/time/clock.h"
+#include "node/sites/publication.h"
 
 namespace holdfast::node {
 
@@ -22,6 +23,7 @@ struct SitePeerFacts {
   Millis clock_ahead_by{0};  // in the last packet, less its time in transit
   Millis lag{0};             // until the peer has merged and acknowledged a write of this site
   uint64_t protocol = 0;     // the negotiated version, or 0 without a site link
+  bool gets_publications = false;
 };
 
 struct SiteFacts {
@@ -34,6 +36,7 @@ struct SiteFacts {
   // These count since the process started.
   uint64_t syncs = 0;  // received
   uint64_t sent_bytes = 0, received_bytes = 0;
+  sites::PublicationCounts publications;
   std::vector<SitePeerFacts> peers;  // empty on a replica
 };
 
@@ -42,6 +45,12 @@ class SiteControl {
   virtual ~SiteControl() = default;
 
   virtual SiteFacts facts() const = 0;
+
+  // --- Pub/Sub.
+  // Returns whether the options want a client's messages on this channel to reach the other sites.
+  virtual bool forwards(std::string_view channel) const = 0;
+  // Sends one to the peers that are linked. The node must be a primary.
+  virtual void forward(const sites::Publication& publication) = 0;
 
   // --- Commands, which must not be part of a transaction or a script. Each replies to the session, now or later.
   virtual void hello(server::Session& session, std::string_view greeting) = 0;

@@ -100,14 +100,12 @@ bool ProxyLinks::apply_record(Call& call) {
 
 // --- Messages.
 
-void ProxyLinks::published(Call& call, bool to_shard) {
-  const bool from_client = call.origin == Origin::client;
-  if (!in_use_ || call.args[1] == kHelloChannel || (from_client && node_.is_replica())) return;
-  subscribers_.keep(to_shard ? RecentMessages::Kind::shard_message : RecentMessages::Kind::message, call.args[1],
-                    call.args[2]);
+void ProxyLinks::published(std::string_view channel, std::string_view text, bool to_shard, bool replayed) {
+  if (!in_use_ || channel == kHelloChannel || (!replayed && node_.is_replica())) return;
+  subscribers_.keep(to_shard ? RecentMessages::Kind::shard_message : RecentMessages::Kind::message, channel, text);
   // In strict mode, a link sees a message only once a successor would have it, so that it is neither lost nor repeated.
   const bool concerns_link = !subscribers_.clients().empty() || node_.effects().enclosing();
-  if (from_client && concerns_link && may_add_record()) ExecutionUnit::confirm_primary(node_);
+  if (!replayed && concerns_link && may_add_record()) ExecutionUnit::confirm_primary(node_);
 }
 
 // --- Scripts.

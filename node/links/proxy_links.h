@@ -58,7 +58,7 @@ class ProxyLinks final : public LinkControl {
   void open_read_only(Call& call) override;
   void report_status(Call& call) override;
   bool apply_record(Call& call) override;
-  void published(Call& call, bool to_shard) override;
+  void published(std::string_view channel, std::string_view text, bool to_shard, bool replayed) override;
   void notified(std::string_view channel, std::string_view text, bool received) override {
     events_.notified(channel, text, received);
   }

@@ -119,6 +119,9 @@ void add_site_rows(config::Registry& registry, SiteSettings& settings) {
                    "Milliseconds for which commands may wait while a new primary compares itself with other sites.");
   registry.integer("site-max-clock-skew", settings.max_clock_skew, 0, INT32_MAX, kFlags,
                    "Milliseconds by which another site's clock may be ahead before its writes are delayed.");
+  registry.boolean(
+      "site-forward-pubsub", settings.forward_pubsub, kFlags,
+      "Whether PUBLISH and SPUBLISH also reach the subscribers at other sites. A replica then refuses them.");
 }
 
 std::vector<config::LateMistake> check_site_options(const NodeOptions& options) {

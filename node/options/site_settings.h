@@ -25,6 +25,7 @@ struct SiteSettings {
   uint64_t metadata_limit = 0;  // 0 stands for a quarter of maxmemory, or for 1 GB without maxmemory
   SiteLimitAction limit_action = SiteLimitAction::automatic;
   std::chrono::milliseconds start_timeout{5000}, max_clock_skew{5000};
+  bool forward_pubsub = false;
 };
 
 }  // namespace holdfast::node

@@ -39,12 +39,13 @@ bool Exchange::send() {
     outbox_.limit(std::max(site_.options.metadata_limit / 2, site_.options.packet_bytes));
   const bool has_new_reports = reports_version_ != site_.rounds.reports_version();
   const bool wants_probe = lag_.poll(now);
-  if (outbox_.empty() && !has_new_reports && !wants_probe && !owes_acknowledgement_ && now < heartbeat_at_)
-    return false;
+  publications_.send_due();
+  if (!has_unsent() && !has_new_reports && !wants_probe && !owes_acknowledgement_ && now < heartbeat_at_) return false;
   if (!site_.env.has_room(output_)) return false;
 
   if (!outbox_.within_batch()) {
     outbox_.begin_batch();
+    publications_.begin_batch();
     batch_round_ = state.round;
     reports_version_ = site_.rounds.reports_version();
     if (has_new_reports) batch_reports_ = site_.rounds.published_reports();
@@ -65,8 +66,9 @@ bool Exchange::send() {
   note_progress(packet);
   if (carries_changes(packet)) latest_sent_ = std::max(latest_sent_, packet.clock);
   site_.send(output_, std::move(packet));
+  if (!outbox_.within_batch()) publications_.end_batch();
   heartbeat_at_ = now + kHeartbeatInterval;
-  return !outbox_.empty() && site_.env.has_room(output_);
+  return has_unsent() && site_.env.has_room(output_);
 }
 
 Result<Exchange::Reception> Exchange::receive(const Packet& packet) {

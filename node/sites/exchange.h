@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "node/sites/lag_meter.h"
+#include "node/sites/publication_queue.h"
 #include "node/sites/site_context.h"
 
 namespace holdfast::node::sites {
@@ -26,8 +27,10 @@ class Exchange {
   // Fails if the site link must close.
   Result<Reception> receive(const Packet& packet);
 
+  PublicationQueue& publications() { return publications_; }
+  const PublicationQueue& publications() const { return publications_; }
   bool caught_up() const { return caught_up_; }
-  bool has_unsent() const { return !outbox_.empty(); }
+  bool has_unsent() const { return !outbox_.empty() || !publications_.empty(); }
   size_t outbox_bytes() const { return outbox_.memory(); }
 
  private:
@@ -42,6 +45,7 @@ class Exchange {
   LagMeter& lag_;
   const Instant started_;
   Outbox outbox_;
+  PublicationQueue publications_{site_, output_};
   Round batch_round_;  // in which the last batch began
   Reports batch_reports_;
   TermEnds sent_term_ends_;

@@ -10,7 +10,7 @@ namespace holdfast::node::sites {
 namespace {
 
 // These are in the order of Message's alternatives.
-enum class MessageKind : uint8_t { greeting, refusal, status, packet, snapshot_piece };
+enum class MessageKind : uint8_t { greeting, refusal, status, packet, snapshot_piece, publications };
 constexpr size_t kLengthBytes = 8;
 constexpr size_t kMaxStatusBytes = kMaxControlBytes + TermEnds::kMaxBytes;
 
@@ -57,6 +57,8 @@ void put_body(std::string& to, const SnapshotPiece& piece) {
   put_number(to, piece.last);
   put_string(to, piece.bytes);
 }
+
+void put_body(std::string& to, const Publications& publications) { to += publications.encoded; }
 
 bool can_be_succeeded(const Standing& standing) {
   return standing.incarnation <= kLargestCount && standing.term.time <= kLargestCount;
@@ -129,11 +131,18 @@ Packet read_packet(Decoder& from, const SiteStore& store) {
   return packet;
 }
 
+Publications read_publications(Decoder& from) {
+  const Publications publications{from.rest()};
+  while (from.has_more()) read_publication(from);
+  return publications;
+}
+
 Message read_body(Decoder& from, MessageKind kind, const SiteStore& store) {
   if (kind == MessageKind::greeting) return read_greeting(from);
   if (kind == MessageKind::refusal) return read_refusal(from);
   if (kind == MessageKind::status) return read_status(from);
   if (kind == MessageKind::packet) return read_packet(from, store);
+  if (kind == MessageKind::publications) return read_publications(from);
   return SnapshotPiece{from.flag(), from.string()};
 }
 
@@ -158,7 +167,7 @@ Result<size_t> complete_message_size(std::string_view input, size_t limit) {
   if (input.size() <= kLengthBytes) return 0;
   const uint64_t size = Decoder(input).word();
   const auto kind = static_cast<MessageKind>(input[kLengthBytes]);
-  if (size <= kLengthBytes || kind > MessageKind::snapshot_piece)
+  if (size <= kLengthBytes || kind > MessageKind::publications)
     return fail("the peer does not speak the site protocol");
   if (kind < MessageKind::status) limit = std::min(limit, kMaxControlBytes);
   if (kind == MessageKind::status) limit = std::min(limit, kMaxStatusBytes);
@@ -178,6 +187,14 @@ Result<Message> parse_message(std::string_view bytes, const SiteStore& store) {
   if (!from.finished()) return fail("the peer sent a malformed message");
   return message;
 }
+
+void put_publication(std::string& to, const Publication& publication) {
+  put_string(to, publication.channel);
+  put_string(to, publication.text);
+  put_number(to, static_cast<uint64_t>(publication.to_shard));
+}
+
+Publication read_publication(Decoder& from) { return {from.string(), from.string(), from.flag()}; }
 
 void begin_key_change(std::string& to, Key key, const KeyHeader& header) {
   put_key(to, key);

@@ -13,6 +13,7 @@
 
 #include "common/base/result.h"
 #include "node/sites/metadata.h"
+#include "node/sites/publication.h"
 #include "node/sites/site_state.h"
 #include "node/sites/site_store.h"
 
@@ -20,6 +21,7 @@ namespace holdfast::node::sites {
 
 inline constexpr uint64_t kOldestProtocolVersion = 1;
 inline constexpr uint64_t kProtocolVersion = 2;
+inline constexpr uint64_t kFirstVersionWithPublications = 2;
 inline constexpr size_t kMaxControlBytes = 1024;  // of a greeting, a refusal, or a status without its term ends
 inline constexpr size_t kComparedViews = 3;
 
@@ -81,7 +83,14 @@ struct SnapshotPiece {
   std::string_view bytes;
 };
 
-using Message = std::variant<Greeting, Refusal, Status, Packet, SnapshotPiece>;
+struct Publications {
+  std::string_view encoded;  // a sequence of put_publication()
+};
+
+void put_publication(std::string& to, const Publication& publication);
+Publication read_publication(Decoder& from);
+
+using Message = std::variant<Greeting, Refusal, Status, Packet, SnapshotPiece, Publications>;
 
 std::string encode_message(const Message& message);
 bool is_refusal(std::string_view encoded);

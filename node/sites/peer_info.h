@@ -23,6 +23,7 @@ struct PeerInfo {
   bool member = false;
   uint64_t protocol = 0;  // the negotiated version, or 0 without a site link
   size_t outbox_bytes = 0;
+  bool takes_publications = false;
 };
 
 }  // namespace holdfast::node::sites

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/sites/key_editor.h"
+#include "node/sites/publication.h"
 #include "node/sites/rounds.h"
 
 namespace holdfast::node::sites {
@@ -31,6 +32,7 @@ struct SiteContext {
   ConfirmedClock clock{env, options};
   Rounds rounds{env, store, state, record, clock};
   EditContext edits{store, state, record, ClearIndex(options.min_spent_cells)};
+  PublicationCounts publications;
   bool accepted_writes = false;
 };
 

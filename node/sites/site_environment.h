@@ -11,6 +11,7 @@
 #include "common/base/random.h"
 #include "common/log/notice.h"
 #include "common/time/clock.h"
+#include "node/sites/publication.h"
 
 namespace holdfast::node::sites {
 
@@ -67,6 +68,8 @@ class SiteEnvironment {
   virtual void announce_time(WallTime time) = 0;
   // Returns the current time according to the announcements that this process has received since it loaded its data.
   virtual std::optional<WallTime> announced_time() const = 0;
+  // Sends another site's publication to the subscribers of this site's nodes.
+  virtual void deliver(const Publication& publication) = 0;
 
   // --- Connections.
   // Connects to one of the peer's addresses, logs in, and sends SITE HELLO with this greeting.

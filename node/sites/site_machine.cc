@@ -7,6 +7,14 @@
 
 namespace holdfast::node::sites {
 
+namespace {
+
+bool takes_publications(const Peer& peer) {
+  return peer.link && peer.link->exchange && peer.link->pair.version >= kFirstVersionWithPublications;
+}
+
+}  // namespace
+
 SiteMachine::SiteMachine(SiteOptions options, SiteEnvironment& env, SiteStore& store, SiteState& state,
                          Takeover takeover)
     : site_(options, env, store, state), handshake_(site_, peers_, takeover == Takeover::detached) {
@@ -142,6 +150,9 @@ bool SiteMachine::receive_on_link(Peer& peer, const Message& message) {
   if (const auto* packet = std::get_if<Packet>(&message)) {
     if (!peer.receive_packet(*packet)) return false;
     if (!packet->reports.empty()) close_outdated_links();
+  } else if (const auto* publications = std::get_if<Publications>(&message);
+             publications != nullptr && takes_publications(peer)) {
+    deliver(*publications);
   } else if (const auto* status = std::get_if<Status>(&message)) {
     handshake_.receive_status(peer, *status);
   } else if (const auto* piece = std::get_if<SnapshotPiece>(&message);
@@ -149,9 +160,29 @@ bool SiteMachine::receive_on_link(Peer& peer, const Message& message) {
     site_.env.receive_snapshot(peer.link->pair.input, piece->bytes, piece->last);
     if (piece->last) stop();
   } else {
-    peer.close_link("the peer sent a second greeting, or a snapshot that was not requested");
+    peer.close_link("the peer sent a second greeting, or data that was not requested");
   }
   return true;
+}
+
+// Each site sends its own publications to all peers, so relaying them would deliver them twice.
+void SiteMachine::deliver(const Publications& publications) {
+  for (Decoder from(publications.encoded); from.has_more();) {
+    const Publication publication = read_publication(from);
+    if (stays_at_its_site(publication.channel)) continue;
+    ++site_.publications.received;
+    site_.env.deliver(publication);
+  }
+}
+
+void SiteMachine::forward(const Publication& publication) {
+  for (Peer& peer : peers_) {
+    if (takes_publications(peer)) {
+      peer.link->exchange->publications().add(publication);
+    } else {
+      ++site_.publications.dropped;
+    }
+  }
 }
 
 void SiteMachine::disconnected(ConnectionId connection, std::string_view reason) {
@@ -205,7 +236,7 @@ Result<Round> SiteMachine::begin_wait() {
 
 std::vector<PeerInfo> SiteMachine::peers() const {
   std::vector<PeerInfo> infos;
-  for (const Peer& peer : peers_) infos.push_back(peer.info());
+  for (const Peer& peer : peers_) infos.emplace_back(peer.info()).takes_publications = takes_publications(peer);
   for (const auto& [name, report] : site_.state.reports) {
     if (name == site_.state.name || report.standing.forgotten || std::ranges::count(site_.options.peers, name) > 0)
       continue;
@@ -222,6 +253,9 @@ std::vector<PeerInfo> SiteMachine::peers() const {
 size_t SiteMachine::outbox_bytes() const {
   size_t bytes = 0;
   for (const Outbox* outbox : site_.edits.outboxes) bytes += outbox->memory();
+  for (const Peer& peer : peers_) {
+    if (takes_publications(peer)) bytes += peer.link->exchange->publications().bytes();
+  }
   return bytes;
 }
 

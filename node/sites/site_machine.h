@@ -63,6 +63,8 @@ class SiteMachine {
   bool may_remove_expired(Key key, WallTime expiry);
   // Propagates the state record with which every transaction that changes data must end.
   void end_transaction() { site_.env.propagate(site_.record.finish(site_.state)); }
+  // Queues a publication for each peer that can take it now, and drops it for the others. This may occur at any time.
+  void forward(const Publication& publication);
 
   // --- Operators.
   // Begins to replace this site's data with the peer's. The attempt ends if the site link fails.
@@ -75,7 +77,8 @@ class SiteMachine {
   std::string_view laggard() const { return site_.rounds.laggard(); }
   // Returns the configured peers, followed by any other members.
   std::vector<PeerInfo> peers() const;
-  // Returns the memory for the names of unsent keys and cells.
+  const PublicationCounts& publication_counts() const { return site_.publications; }
+  // Returns the memory for the names of unsent keys and cells, and for unsent publications.
   size_t outbox_bytes() const;
   const Term& term() const { return site_.rounds.term(); }
 
@@ -85,6 +88,7 @@ class SiteMachine {
   Peer* find_peer(std::string_view name);
   Result<> try_accept(ConnectionId connection, std::string_view greeting);
   bool receive_on_link(Peer& peer, const Message& message);
+  void deliver(const Publications& publications);
   StartWait::Finding finding() const;
   void announce_time();
   bool at_limit() const { return site_.store.metadata_bytes() >= site_.options.metadata_limit; }

@@ -143,6 +143,7 @@ inline constexpr std::string_view kNodeDirectives[] = {
     "set-max-listpack-value",
     "shutdown-handover-timeout",
     "shutdown-timeout",
+    "site-forward-pubsub",
     "site-limit-action",
     "site-max-clock-skew",
     "site-metadata-limit",

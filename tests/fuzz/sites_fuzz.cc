@@ -14,7 +14,7 @@ namespace {
 
 using namespace node::sites;
 
-enum Step : uint8_t { kStateRecord = 5, kCall, kRawInput, kWrite, kSteps };
+enum Step : uint8_t { kStateRecord = 5, kCall, kRawInput, kWrite, kPublications, kSteps };
 
 void require(const Result<>& result) {
   if (!result) throw Finding(result.error().text);
@@ -38,6 +38,8 @@ class Subject final : private SiteEnvironment {
       machine_->accept(++last_connection_, framed(0, body));
     } else if (step == kWrite) {
       write({0, body});
+    } else if (step == kPublications) {
+      (void)machine_->receive(input_, encode_message(Publications{body}));
     } else {
       (void)machine_->receive(input_, step == kRawInput ? std::string(body) : framed(step, body));
     }
@@ -111,6 +113,7 @@ class Subject final : private SiteEnvironment {
   void end_merge() override {}
   void announce_time(WallTime) override {}
   std::optional<WallTime> announced_time() const override { return announced_; }
+  void deliver(const Publication&) override {}
   ConnectionId dial(std::string_view, std::string) override { return input_ = ++last_connection_; }
   void send(ConnectionId, std::string) override {}
   bool has_room(ConnectionId) const override { return true; }

@@ -77,6 +77,7 @@ def reader(space: Workspace) -> Reader:
     assert reader.virginia("GET", "old") == "1"
     reader.follow("Add a site")
     reader.wait_keys("old")
+    assert not any(host("INFO", "sites")["site_pubsub_not_forwarded_to"] for host in reader.primaries)
     return reader
 
 
@@ -149,4 +150,6 @@ def test_a_backup_restores_some_keys_or_all_sites(reader: Reader, space: Workspa
 
 def test_the_chart_accepts_the_values_of_the_guide() -> None:
     (values,) = re.findall(r"```yaml\n(.*?)```", (ROOT / PAGE).read_text(), re.S)
-    assert render(yaml.safe_load(values))["Service", "shop-holdfast-sites"]["spec"]["type"] == "LoadBalancer"
+    objects = render(yaml.safe_load(values))
+    assert objects["Service", "shop-holdfast-sites"]["spec"]["type"] == "LoadBalancer"
+    assert "site-forward-pubsub yes" in objects["ConfigMap", "shop-holdfast"]["data"]["node.conf"].splitlines()

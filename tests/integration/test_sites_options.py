@@ -37,7 +37,7 @@ def test_a_rewrite_keeps_the_options_and_removes_those_that_were_reset(space: Wo
     node, peer = space.node("node", CACHE + "slowlog-log-slower-than 0\n"), space.node("peer", CACHE)
     options = {"site-name": "paris", "site-peer": f"a 127.0.0.1:{peer.port} localhost:{peer.port} b 127.0.0.1:{peer.port}",
                "site-user": "link", "site-password": "my secret", "site-limit-action": "forget", "site-metadata-limit": "1000000",
-               "site-start-timeout": "1", "site-max-clock-skew": "2"}
+               "site-start-timeout": "1", "site-max-clock-skew": "2", "site-forward-pubsub": "yes"}
     defaults = call(node, "CONFIG", "GET", *options)
     call(node, "CONFIG", "SET", *(word for pair in options.items() for word in pair))
     assert "secret" not in str(call(node, "SLOWLOG", "GET"))

@@ -57,6 +57,9 @@ maxmemory {{ if (.Values.sites).name }}55%{{ else }}75%{{ end }}
 {{- with (.Values.sites).name }}
 site-name {{ . }}
 site-user site
+{{- if $.Values.sites.forwardPubSub }}
+site-forward-pubsub yes
+{{- end }}
 {{- range $peer, $addresses := omit ($.Values.sites.peers | default dict) . }}
 {{- with $addresses }}
 site-peer {{ $peer }} {{ join " " . }}

@@ -17,6 +17,14 @@ std::string parsable_reason(std::string_view reason) {
   return text;
 }
 
+std::string peers_without_publications(const SiteFacts& facts) {
+  std::string names;
+  for (const SitePeerFacts& peer : facts.peers) {
+    if (!peer.gets_publications) names.append(names.empty() ? "" : " ").append(peer.name);
+  }
+  return names;
+}
+
 }  // namespace
 
 std::string site_info(const SiteFacts& facts) {
@@ -39,6 +47,10 @@ std::string site_info(const SiteFacts& facts) {
   field("site_syncs", facts.syncs);
   field("site_input_bytes", facts.received_bytes);
   field("site_output_bytes", facts.sent_bytes);
+  field("site_pubsub_sent", facts.publications.sent);
+  field("site_pubsub_received", facts.publications.received);
+  field("site_pubsub_dropped", facts.publications.dropped);
+  field("site_pubsub_not_forwarded_to", peers_without_publications(facts));
   for (size_t i = 0; i < facts.peers.size(); ++i) {
     const SitePeerFacts& peer = facts.peers[i];
     text += fmt::format(

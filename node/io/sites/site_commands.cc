@@ -1,4 +1,4 @@
-// The part of SiteDriver that serves SITE, INFO and a shutdown.
+// The part of SiteDriver that serves SITE, PUBLISH, INFO and a shutdown.
 #include <utility>
 
 #include "node/io/sites/site_driver.h"
@@ -80,6 +80,16 @@ void SiteDriver::forget(server::Session& session, std::string_view peer) {
   reply_with(session, ready ? machine_->forget(peer) : ready);
 }
 
+bool SiteDriver::forwards(std::string_view channel) const {
+  return settings_.forward_pubsub && !sites::stays_at_its_site(channel);
+}
+
+// The end of the turn schedules the step that sends it.
+void SiteDriver::forward(const sites::Publication& publication) {
+  if (machine_ != nullptr) return machine_->forward(publication);
+  publications_.dropped += machine_options().peers.size();
+}
+
 SiteFacts SiteDriver::facts() const {
   const sites::SiteState& state = dataset_.state();
   SiteFacts facts{.name = settings_.name,
@@ -88,7 +98,8 @@ SiteFacts SiteDriver::facts() const {
                   .metadata_limit = metadata_limit(),
                   .syncs = syncs_,
                   .sent_bytes = connections_.sent_bytes(),
-                  .received_bytes = connections_.received_bytes()};
+                  .received_bytes = connections_.received_bytes(),
+                  .publications = publications_};
   if (node_.site().has_state) {
     facts.metadata_keys = dataset_.metadata_keys();
     facts.metadata_bytes = dataset_.metadata_bytes();
@@ -104,6 +115,7 @@ SiteFacts SiteDriver::facts() const {
     }
     return facts;
   }
+  facts.publications = publications_ + machine_->publication_counts();
   facts.rounds_stalled = machine_->rounds_stalled();
   if (facts.rounds_stalled) facts.laggard = machine_->laggard();
   const Result<> active = check_active();
@@ -114,7 +126,8 @@ SiteFacts SiteDriver::facts() const {
                            .member = peer.member,
                            .clock_ahead_by = peer.clock_ahead_by,
                            .lag = peer.lag,
-                           .protocol = peer.protocol});
+                           .protocol = peer.protocol,
+                           .gets_publications = settings_.forward_pubsub && peer.takes_publications});
   }
   return facts;
 }

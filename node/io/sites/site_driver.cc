@@ -6,6 +6,7 @@
 
 #include "common/log/log.h"
 #include "node/engine/evictor.h"
+#include "node/engine/link_control.h"
 #include "node/io/replication/replication_host.h"
 #include "node/proxy/stream_record.h"
 #include "node/replication/replication_log.h"
@@ -219,6 +220,7 @@ void SiteDriver::sync_installed(const Result<>& result) {
 void SiteDriver::stop() {
   if (machine_ == nullptr) return;
   machine_->stop();
+  publications_ = publications_ + machine_->publication_counts();
   dataset_.set_machine(nullptr);
   machine_.reset();
   connections_.close_all();
@@ -286,6 +288,17 @@ bool SiteDriver::begin_merge() {
 void SiteDriver::announce_time(WallTime time) {
   dataset_.time_announced(time);
   parts_.stream.feed_ping(StreamRecord::begin(StreamRecord::Kind::site_state) + sites::encode_announcement(time));
+}
+
+void SiteDriver::deliver(const sites::Publication& publication) {
+  const auto& [channel, text, to_shard] = publication;
+  server::PubSub& pubsub = parts_.server.pubsub;
+  to_shard ? pubsub.publish_shard(channel, text) : pubsub.publish(channel, text);
+  if (LinkControl* links = node_.links()) links->published(channel, text, to_shard, false);
+  const std::string_view command[] = {to_shard ? "SPUBLISH" : "PUBLISH", channel, text};
+  node_.effects().push_last({Effect::kNoDb, command}, Effects::Reach::replicas);
+  node_.effects().flush();
+  parts_.server.request_turn_end();
 }
 
 sites::ConnectionId SiteDriver::dial(std::string_view peer, std::string greeting) {

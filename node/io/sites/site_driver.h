@@ -2,7 +2,7 @@
 // thread only. See docs/internals/site-links.md.
 //
 // Sockets, timers and the end of a turn only schedule a step, because all of them can occur in the middle of a command.
-// site_driver.cc has the steps and the machine's environment, and site_commands.cc the interface to operators.
+// site_driver.cc has the steps and the machine's environment, and site_commands.cc the interface to commands.
 #pragma once
 
 #include <memory>
@@ -62,6 +62,8 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
 
   // --- SiteControl.
   SiteFacts facts() const override;
+  bool forwards(std::string_view channel) const override;
+  void forward(const sites::Publication& publication) override;
   void hello(server::Session& session, std::string_view greeting) override;
   void wait(server::Session& session, Millis timeout) override;
   void join(server::Session& session, std::string_view peer) override;
@@ -112,6 +114,7 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   void end_merge() override { dataset_.end_merge(); }
   void announce_time(WallTime time) override;
   std::optional<WallTime> announced_time() const override { return dataset_.announced_time().at(now()); }
+  void deliver(const sites::Publication& publication) override;
   sites::ConnectionId dial(std::string_view peer, std::string greeting) override;
   void send(sites::ConnectionId id, std::string message) override { connections_.send(id, message); }
   bool has_room(sites::ConnectionId id) const override { return connections_.has_room(id); }
@@ -147,6 +150,7 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   bool must_propagate_drop_ = false;  // The replicas and the AOF still have a site state that this primary has dropped.
   bool drain_has_sent_all_ = false;
   uint64_t syncs_ = 0;
+  sites::PublicationCounts publications_;  // apart from those of the current machine
 };
 
 }  // namespace holdfast::node

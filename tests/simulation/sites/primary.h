@@ -2,6 +2,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -96,6 +97,7 @@ class Primary : public SiteEnvironment {
   void end_merge() final;
   void announce_time(WallTime time) final;
   std::optional<WallTime> announced_time() const final;
+  void deliver(const Publication& publication) final { subscriber(publication); }
   ConnectionId dial(std::string_view peer, std::string greeting) final;
   void send(ConnectionId id, std::string message) final;
   bool has_room(ConnectionId id) const final;
@@ -110,6 +112,7 @@ class Primary : public SiteEnvironment {
   Dataset data;
   std::optional<SiteMachine> machine;
   size_t log_lines = 0;
+  std::function<void(const Publication&)> subscriber = [](const Publication&) {};
 
  protected:
   void start(Takeover takeover);

@@ -43,9 +43,15 @@ class SiteFormats : public ::testing::Test {
   }
 
   std::vector<std::string> messages() const {
-    return {encode_message(Greeting{1, 2, "paris", 16, 3, {4, 5}}), encode_message(Refusal{"no"}),
+    std::string publications;
+    put_publication(publications, {"channel", "text", true});
+    put_publication(publications, {});
+    return {encode_message(Greeting{1, 2, "paris", 16, 3, {4, 5}}),
+            encode_message(Refusal{"no"}),
             encode_message(Status{Stance::link, 1, 2, 3, {4, 5}, 6, {7, true, {8, 9}}, true, source.state.term_ends}),
-            packet_of(source, keys), encode_message(SnapshotPiece{true, "bytes"})};
+            packet_of(source, keys),
+            encode_message(SnapshotPiece{true, "bytes"}),
+            encode_message(Publications{publications})};
   }
   std::string damaged(std::string bytes) {
     do {
