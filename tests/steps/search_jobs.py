@@ -79,6 +79,7 @@ JOBS = [
     *soak("whole", 30, "CLIENT_FAILOVERS=20", "{integration/test_events,interop/test_proxy_clients}.py -k whole-", 3, WITH_PEERS),
     *soak("whole-soak", 40, "WHOLE_SECONDS=2100 EVENT_SEED=$SEED", "integration/test_whole_soak.py", 2),
     *soak("sites-soak", 35, "SITES_MINUTES=30 SITES_SEED=$SEED", "integration/test_sites_soak.py"),
+    *soak("sites-outage", 35, "OUTAGE_SECONDS=1800", "interop/test_sites_outage.py"),
     *soak("busy-soak", 35, "SOAK_SECONDS=1800", "integration/test_busy_soak.py"),
     *soak("jobs", 30, "JOBS=100000", "interop/test_jobs_*.py", 2),
     *soak("sentinel-restarts", 15, "RESTART_STEPS=all", "integration/test_sentinel_restarts.py"),
