@@ -77,6 +77,7 @@ holdfast_library(node/metrics DEPENDS common/base common/time common/config comm
                  node/replication)
 holdfast_library(node/page DEPENDS common/metrics common/http common/page common/quorum node/replication node/metrics)
 holdfast_library(node/background DEPENDS common/base common/time)
+holdfast_library(node/hotkeys DEPENDS common/base common/time common/command node/keyspace)
 holdfast_library(node/options DEPENDS common/base common/command common/config common/process node/cluster/routing
                  node/keyspace node/eviction node/collections node/formats/primitives node/persistence
                  node/replication node/background node/sites)
@@ -86,7 +87,7 @@ holdfast_library(node/engine DEPENDS common/base common/memory common/time commo
                  common/access common/config common/hello common/session common/server common/handlers node/types
                  node/scripting/library node/scripting node/cluster/slots node/cluster/core node/cluster/routing
                  node/keyspace node/eviction node/collections node/formats/rdb node/replication node/role
-                 node/transactions node/tracking node/options node/json/path node/sites
+                 node/transactions node/tracking node/options node/json/path node/sites node/hotkeys
                  node/settings)
 holdfast_library(node/sites/lists DEPENDS common/base node/keyspace node/collections node/proxy node/sites node/engine)
 holdfast_library(node/sites/store DEPENDS common/base common/memory common/time node/json node/keyspace
@@ -110,7 +111,7 @@ foreach(family ${command_families})
                    node/cluster/slots node/cluster/core node/cluster/routing node/keyspace node/collections node/formats/rdb
                    node/replication node/transactions node/tracking node/engine node/commands/support
                    node/formats/values
-                 node/settings common/access)
+                 node/settings common/access node/hotkeys)
 endforeach()
 holdfast_library(node/commands/json DEPENDS common/base common/resp common/command common/handlers node/types node/json
                  node/json/path node/collections node/engine node/commands/support)

@@ -53,6 +53,7 @@ void add_info_commands(CommandTable& table);
 void add_memory_commands(CommandTable& table);
 void add_latency_commands(CommandTable& table);
 void add_slowlog_commands(CommandTable& table);
+void add_hotkeys_commands(CommandTable& table);
 void add_debug_commands(CommandTable& table);
 void add_replication_commands(CommandTable& table);
 void add_publish_commands(CommandTable& table);
@@ -127,6 +128,7 @@ CommandTable all_commands() {
   add_memory_commands(table);
   add_latency_commands(table);
   add_slowlog_commands(table);
+  add_hotkeys_commands(table);
   add_debug_commands(table);
   add_replication_commands(table);
   add_publish_commands(table);

@@ -18,6 +18,7 @@
 #include "node/engine/evictor.h"
 #include "node/engine/execution_unit.h"
 #include "node/engine/foreign_migrations.h"
+#include "node/engine/hot_keys.h"
 #include "node/engine/libraries.h"
 #include "node/engine/link_control.h"
 #include "node/engine/local_expiries.h"
@@ -498,6 +499,7 @@ void Node::configure(const NodeConfig& config) {
   if (limit_changed) evictor_->limit_changed();
   if (scripts_ != nullptr) scripts_->interpreter().limit_memory(config_.script_memory_limit);
   libraries_->limit_memory(config_.script_memory_limit);
+  statistics_->update_threshold();
   statistics_->slowlog.trim(config_.slowlog_max_length);
   statistics_->large_requests.trim(config_.large_requests_kept);
   statistics_->large_replies.trim(config_.large_replies_kept);
@@ -535,6 +537,7 @@ void Node::pass_on_removals() {
 void Node::tick() {
   if (redirections_ != nullptr && redirections_->changed()) blocking_->end_redirected();
   if (debug_->cron_paused) return;
+  statistics_->hot_keys().tick();
   statistics_->sample_rates(parts_.clock.now());
   active_expiry_->begin();
 }

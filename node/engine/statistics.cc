@@ -1,6 +1,7 @@
 #include "node/engine/statistics.h"
 
 #include "common/server/client_address.h"
+#include "node/engine/hot_keys.h"
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"
 
@@ -25,6 +26,12 @@ double RateMeter::per_second() const {
   return sum / kSamples;
 }
 
+Statistics::Statistics(Node& node) : node_(node), hot_keys_(std::make_unique<HotKeys>(node)) { update_threshold(); }
+
+Statistics::~Statistics() = default;
+
+void Statistics::update_threshold() { inspected_reply_bytes_ = hot_keys_->on() ? 0 : node_.config().large_reply_bytes; }
+
 void Statistics::executed(const Call& call, command::CommandInfo& command, Nanos taken, size_t reply_begin) {
   const NodeConfig& config = node_.config();
   const auto micros = std::chrono::duration_cast<Micros>(taken);
@@ -43,11 +50,16 @@ void Statistics::executed(const Call& call, command::CommandInfo& command, Nanos
                 server::client_address(call.session), call.session.name, config.slowlog_max_length);
   }
   const size_t reply_bytes = call.reply.bytes_since(reply_begin);
-  if (call.session.request_bytes >= config.large_request_bytes || reply_bytes >= config.large_reply_bytes) [[unlikely]]
-    note_large(call, reply_bytes);
+  if (call.session.request_bytes >= config.large_request_bytes || reply_bytes >= inspected_reply_bytes_) [[unlikely]]
+    inspect(call, taken, reply_bytes);
   if (config.latency_threshold_ms > 0) {
     note_latency(command.spec->has(command::kFast) ? "fast-command" : "command", taken);
   }
+}
+
+[[gnu::noinline]] void Statistics::inspect(const Call& call, Nanos taken, size_t reply_bytes) {
+  note_large(call, reply_bytes);
+  if (hot_keys_->on()) hot_keys_->record(call, taken, reply_bytes);
 }
 
 void Statistics::note_large(const Call& call, size_t reply_bytes) {

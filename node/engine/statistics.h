@@ -6,6 +6,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string_view>
 
 #include "common/command/command_table.h"
@@ -18,6 +19,7 @@
 namespace holdfast::node {
 
 struct Call;
+class HotKeys;
 class Node;
 
 // The rate of a growing counter over the last samples (16, as INFO's instantaneous_* fields).
@@ -56,7 +58,8 @@ struct CompactionState {
 
 class Statistics {
  public:
-  explicit Statistics(Node& node) : node_(node) {}
+  explicit Statistics(Node& node);
+  ~Statistics();
 
   // Records an executed command. Its reply begins at `reply_begin` in the session's buffer.
   void executed(const Call& call, command::CommandInfo& command, Nanos taken, size_t reply_begin);
@@ -67,15 +70,23 @@ class Statistics {
   // Takes a sample for INFO's rates per second. To be called now and then.
   void sample_rates(Instant now);
   void reset();  // CONFIG RESETSTAT: keeps the logs of commands and the latency monitor's events
+  // Must be called when the configuration has changed, and when the tracking of hot keys begins or ends.
+  void update_threshold();
+  HotKeys& hot_keys() { return *hot_keys_; }
 
   NodeStats counters;
   CommandLog slowlog, large_requests, large_replies;
   LatencyMonitor latency;
 
  private:
+  void inspect(const Call& call, Nanos taken, size_t reply_bytes);
   void note_large(const Call& call, size_t reply_bytes);
 
   Node& node_;
+  std::unique_ptr<HotKeys> hot_keys_;
+  // Commands with a reply of this size get a closer look. It is 0 while hot keys are tracked, so that commands need no check of their
+  // own for that.
+  uint64_t inspected_reply_bytes_ = 0;
 };
 
 }  // namespace holdfast::node

@@ -1,9 +1,12 @@
 #include "sentinel/cli/probe.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <cerrno>
 
 #include "common/access/password.h"
+#include "common/base/text.h"
 #include "common/page/words.h"
 #include "sentinel/cli/recommended.h"
 #include "sentinel/status/terminal_text.h"
@@ -155,6 +158,22 @@ bool is_conclusive(const Json& view) {
   return is_informed(view) && std::ranges::none_of(view.at("groups"), [&](const Json& group) {
            return std::ranges::any_of(group.at("members"), is_missed_primary);
          });
+}
+
+Result<Json> member_named(const Json& group, const std::string& wanted) {
+  std::vector<std::string> names;
+  std::vector<const Json*> matches;
+  for (const Json& member : group.at("members")) {
+    const Json& node = member.at("node");
+    if (node.is_null()) continue;
+    const std::string name = member.at("name"), ip = node.at("ip");
+    names.push_back(printable(name));
+    if (iequals(name, wanted) || ip == wanted || fmt::format("{}:{}", ip, node.value("port", 0)) == wanted) {
+      matches.push_back(&member);
+    }
+  }
+  if (matches.size() == 1) return Result<Json>(std::in_place, *matches.front());
+  return fail("'{}' does not name one member. Choose from: {}", printable(wanted), fmt::join(names, ", "));
 }
 
 const Probe* best_view(std::span<const Probe> sentinels) {

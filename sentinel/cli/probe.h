@@ -62,6 +62,8 @@ bool accepts_app_password(const Probe& node, const access::Passwords& passwords)
 bool is_informed(const Json& view);
 // Returns whether that sentinel also reaches the primary, if there is one. Otherwise the fault may be in its own connection.
 bool is_conclusive(const Json& view);
+// Finds a member of a view's group by its name, or by its node's address with or without the port.
+Result<Json> member_named(const Json& group, const std::string& wanted);
 // Returns the first sentinel with a conclusive view, or else with an informed one, or else with any, or else null.
 const Probe* best_view(std::span<const Probe> sentinels);
 

@@ -38,6 +38,10 @@ constexpr CommandRow kCommandRows[] = {
      "Shows the group's health, its members and its last changes of primary.\n"
      "The exit status is 0 if the group is healthy, 1 if it is degraded, 2 if it is\n"
      "down, and 3 if its health is unknown."},
+    {Command::top, "top", "[MEMBER]", "show the busiest keys, commands and clients",
+     "Shows the keys, commands and clients that take the most CPU time and bytes, on\n"
+     "all members or on this one. On a terminal, it refreshes until you press Ctrl-C.\n"
+     "Otherwise, and with --json or --duration, it prints one report."},
     {Command::switchover, "switchover", "[MEMBER]", "make another member the primary",
      "Hands the primary's role to this member, or to the best replica, without losing\n"
      "a write. Returns once the new primary accepts writes."},
@@ -58,7 +62,8 @@ constexpr CommandSet set_of(std::initializer_list<Command> commands) {
 }
 
 constexpr CommandSet kInit = set_of({Command::init_member, Command::init_proxy});
-constexpr CommandSet kQueries = set_of({Command::status, Command::switchover, Command::recover, Command::doctor});
+constexpr CommandSet kQueries =
+    set_of({Command::status, Command::switchover, Command::recover, Command::doctor, Command::top});
 
 struct OptionRow {
   std::string_view name, value;
@@ -79,6 +84,13 @@ constexpr OptionRow kOptionRows[] = {
     {"--json", "", set_of({Command::status}), &Request::json, "print JSON, the same as /api/v1/status"},
     {"--wait", "", set_of({Command::status}), &Request::wait, "exit with 0 once any one host may be stopped"},
     {"--timeout", "SECONDS", set_of({Command::status}), &Request::timeout_seconds, "limit --wait to this time"},
+    {"--duration", "SECONDS", set_of({Command::top}), &Request::duration_seconds,
+     "measure for this time (3), and print one report"},
+    {"--watch", "", set_of({Command::top}), &Request::watch, "print a report every second until you press Ctrl-C"},
+    {"--json", "", set_of({Command::top}), &Request::json, "print JSON"},
+    {"--sort", "cpu|bytes", set_of({Command::top}), &Request::sort, "rank by only one of them"},
+    {"--count", "ROWS", set_of({Command::top}), &Request::count, "show this many rows in each list, up to 64"},
+    {"--node", "HOST[:PORT]", set_of({Command::top}), &Request::node, "ask only this node, and no sentinel"},
     {"--yes", "", kInit | set_of({Command::recover}), &Request::yes, "continue without asking"},
     {"--group", "NAME", kInit, &Request::group, "the group's name (mymaster)"},
     {"--group", "NAME", kQueries, &Request::group, "the group, if there are several"},
@@ -213,6 +225,18 @@ Result<> check_hosts(const Request& request, const CommandRow& command) {
   return fail("A group needs at least three members. List them all, as in: holdfast {} db1 db2 db3", command.name);
 }
 
+Result<> check_top(const Request& request) {
+  if (request.watch && request.duration_seconds != 0) return fail("Use either --watch or --duration.");
+  if (request.count > 64) return fail("--count needs a number from 1 to 64, not '{}'.", request.count);
+  if (!request.sort.empty() && request.sort != "cpu" && request.sort != "bytes") {
+    return fail("--sort needs cpu or bytes, not '{}'.", printable(request.sort));
+  }
+  if (!request.node.empty() && !(request.operands.empty() && request.host.empty())) {
+    return fail("--node asks no sentinel, so it cannot be combined with a member or --host.");
+  }
+  return {};
+}
+
 Result<> check_request(const Request& request, const CommandRow& command) {
   if ((kInit & set_of({request.command})) != 0) {
     if (auto checked = check_hosts(request, command); !checked) return checked;
@@ -228,7 +252,7 @@ Result<> check_request(const Request& request, const CommandRow& command) {
   }
   if (request.watch && request.wait) return fail("Use either --watch or --wait.");
   if (request.timeout_seconds != 0 && !request.wait) return fail("--timeout applies only to --wait.");
-  return {};
+  return request.command == Command::top ? check_top(request) : Result<>();
 }
 
 bool asks_for_help(std::string_view word) { return word == "--help" || word == "-h"; }

@@ -11,7 +11,7 @@
 
 namespace holdfast::sentinel::cli {
 
-enum class Command : uint8_t { help, version, dev, init_member, init_proxy, status, switchover, recover, doctor };
+enum class Command : uint8_t { help, version, dev, init_member, init_proxy, status, switchover, recover, doctor, top };
 
 inline constexpr int kUsageError = 64;  // An exit status that `holdfast status` does not use for a group's health.
 
@@ -25,6 +25,10 @@ struct Request {
   int64_t timeout_seconds = 0;  // 0: no limit
   bool cache = false, generate_password = false, ask_password = false, yes = false;
   bool json = false, watch = false, wait = false, tls_verify_names = false;
+
+  // These are for top. The numbers are 0 if they are not given.
+  std::string node, sort;
+  int64_t duration_seconds = 0, count = 0;
 
   bool has_tls() const { return !tls_cert.empty(); }
 };

@@ -115,6 +115,13 @@ GROUPS = {
         "All processes share two cores.",
         ("", "clients", "proxy", "HAProxy"),
     ),
+    "hot-keys": Group(
+        "integration/test_top.py::test_top_beside_redis_cli",
+        {"HOLDFAST_TOP_KEYS": "1000000"},
+        "The time to find one hot key, which a client reads about 5,000 times a second. The server's CPU time includes that load. `top` measures "
+        "for one second, however many keys there are. `redis-cli --hotkeys` scans them all, and needs an LFU eviction policy.",
+        ("", "keys", "seconds", "server CPU, s", "names the client"),
+    ),
     "sentinel-scale": Group(
         "integration/test_sentinel_scale.py",
         {"HOLDFAST_SCALE_PRIMARIES": "1000"},

@@ -241,6 +241,7 @@ LATER = {"hexpire", "hpexpire", "hexpireat", "hpexpireat", "httl", "hpttl", "hex
          "hgetdel", "client|no-touch", "client|setinfo", "client|maint_notifications", "waitaof", "delex", "delifeq", "digest", "msetex",
          "increx", "xdelex", "xackdel", "xnack", "xcfgset", "xidmprecord", "script|show",
          "client|capa", "commandlog", "commandlog|get", "commandlog|help", "commandlog|len", "commandlog|reset",
+         "hotkeys", "hotkeys|get", "hotkeys|help", "hotkeys|live", "hotkeys|reset", "hotkeys|start", "hotkeys|stop",
          "trimslots", "cluster|flushslot", "cluster|myshardid", "cluster|syncslots",
          "dataset", "dataset|help", "dataset|restore", "proxy", "proxy|help", "proxy|open", "proxy|resume", "proxy|watch",
          "proxy|read", "proxy|status", "proxy|trunk", "site", "site|forget", "site|hello", "site|help", "site|join", "site|wait",

@@ -57,6 +57,7 @@ BLOOM_CALLS = [
 NODE_CALLS = [
     *JSON_CALLS, *BLOOM_CALLS,
     *CLIENT_CALLS, *each("COMMANDLOG {} {}", ["GET 1", "LEN", "RESET"], LOGS), "WAITAOF 0 0 1",
+    *each("HOTKEYS {}", ["START METRICS 2 CPU NET COUNT 5 DURATION 100 SAMPLE 2", "GET", "STOP", "RESET", "LIVE 0"]),
     "SCRIPT LOAD 'return 1'", "SCRIPT SHOW e0e1f9fabfc9d4800c877a703b823ac0578ff8db",
     *each("{} {}", ["SET s 2", "DELEX s"], CONDITIONS), "DELIFEQ s 1", "DIGEST s",
     *each("MSETEX 1 s 2 {}", ["NX", "XX", "KEEPTTL", *EXPIRIES]),
@@ -78,7 +79,7 @@ NODE_CALLS = [
 
 CANCELLED_SAVE = ["SET s 1", "CONFIG SET rdb-key-save-delay 100000000", "BGSAVE", "BGSAVE CANCEL"]
 SHUTDOWN = "SHUTDOWN SAFE FAILOVER"
-CLUSTER_CALLS = ["CLUSTER MYSHARDID"]
+CLUSTER_CALLS = ["CLUSTER MYSHARDID", "CLUSTER ADDSLOTS 16000", "HOTKEYS START METRICS 1 CPU SLOTS 1 16000", "CLUSTER DELSLOTS 16000"]
 
 # A node accepts these only from its primary or its AOF.
 RECORDS = [*each("CLUSTER FLUSHSLOT 1 {}", ["ASYNC", "SYNC"]), "CLUSTER SYNCSLOTS CAPA x", "TRIMSLOTS RANGES 1 0 10"]
@@ -114,7 +115,7 @@ def uncalled(program, calls):
     missing = []
     for kind, table in tables:
         for first, second in re.findall(r"^\| `(.*?)` \| (.*) \|$", table, re.M):
-            name = re.match(r"(CLIENT|CLUSTER|COMMANDLOG|DATASET|PROXY|SCRIPT|SENTINEL|SITE) \S+|\S+", first)[0]
+            name = re.match(r"(CLIENT|CLUSTER|COMMANDLOG|DATASET|HOTKEYS|PROXY|SCRIPT|SENTINEL|SITE) \S+|\S+", first)[0]
             called = {word for call in calls if f"{call} ".startswith(f"{name} ") for word in call.split()}
             missing += [f"{name}: {word}" for word in keywords(first if kind == "added" else f"{first} {second}") - called]
     return missing

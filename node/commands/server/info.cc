@@ -18,6 +18,7 @@
 #include "node/engine/client_state.h"
 #include "node/engine/cluster_control.h"
 #include "node/engine/evictor.h"
+#include "node/engine/hot_keys.h"
 #include "node/engine/libraries.h"
 #include "node/engine/link_control.h"
 #include "node/engine/local_expiries.h"
@@ -354,6 +355,15 @@ void cpu_section(InfoWriter& out, const ProcessFacts& facts) {
   out.decimal("used_cpu_user_main_thread", facts.cpu_user_main_thread, 6);
 }
 
+void hotkeys_section(InfoWriter& out, const HotKeys& hot_keys) {
+  out.heading("Hotkeys");
+  if (const hotkeys::KeyTracking* tracking = hot_keys.tracking()) {
+    out.field("hotkeys-tracking-active", tracking->active() ? 1 : 0);
+    out.field("hotkeys-cmd-cpu-time", count_ms(tracking->totals().overhead));
+  }
+  if (hot_keys.is_live()) out.field("hotkeys-live-active", 1);
+}
+
 // The lines have all of Redis's parts, in the same order, because monitoring tools parse them.
 void modules_section(InfoWriter& out, const server::Server& server) {
   out.heading("Modules");
@@ -434,10 +444,11 @@ constexpr std::array<std::string_view, 2> kFurtherSections = {"commandstats", "l
 
 class Wanted {
  public:
-  Wanted(std::span<const std::string_view> names, bool is_site) {
+  Wanted(std::span<const std::string_view> names, bool is_site, bool has_hotkeys) {
     const auto add_defaults = [&] {
       add(kDefaultSections);
       if (is_site) names_.emplace_back("sites");
+      if (has_hotkeys) names_.emplace_back("hotkeys");
     };
     if (names.empty()) add_defaults();
     for (const std::string_view name : names) {
@@ -457,7 +468,8 @@ class Wanted {
 }  // namespace
 
 std::string info_text(Node& node, std::span<const std::string_view> sections) {
-  const Wanted wanted(sections, node.site().configured);
+  const HotKeys& hot_keys = node.statistics().hot_keys();
+  const Wanted wanted(sections, node.site().configured, hot_keys.tracking() != nullptr || hot_keys.is_live());
   const ProcessFacts facts = node.process().facts();
   InfoWriter out;
   if (wanted.has("server")) server_section(out, node, facts);
@@ -469,6 +481,7 @@ std::string info_text(Node& node, std::span<const std::string_view> sections) {
   if (wanted.has("replication")) replication_section(out, node);
   if (wanted.has("sites")) sites_section(out, node);
   if (wanted.has("cpu")) cpu_section(out, facts);
+  if (wanted.has("hotkeys")) hotkeys_section(out, hot_keys);
   if (wanted.has("modules")) modules_section(out, node.server());
   if (wanted.has("commandstats")) commandstats_section(out, node);
   if (wanted.has("errorstats")) errorstats_section(out, node);

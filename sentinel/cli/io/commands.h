@@ -11,6 +11,7 @@ enum HealthStatus : int { kHealthy = 0, kDegraded = 1, kDown = 2, kUnknownHealth
 Result<int> dev_command(const Request& request);
 Result<int> init_command(const Request& request);
 Result<int> status_command(const Request& request);
+Result<int> top_command(const Request& request);
 Result<int> switchover_command(const Request& request);
 Result<int> recover_command(const Request& request);
 Result<int> doctor_command(const Request& request);

@@ -60,23 +60,6 @@ Result<int> await_primary(const GroupClient& client, const std::string& former) 
   return 0;
 }
 
-// A member may also be named by its node's address, with or without the port.
-Result<Json> member_named(const Json& group, const std::string& wanted) {
-  std::vector<std::string> names;
-  std::vector<const Json*> matches;
-  for (const Json& member : group.at("members")) {
-    const Json& node = member.at("node");
-    if (node.is_null()) continue;
-    const std::string name = member.at("name"), ip = node.at("ip");
-    names.push_back(printable(name));
-    if (iequals(name, wanted) || ip == wanted || fmt::format("{}:{}", ip, node.value("port", 0)) == wanted) {
-      matches.push_back(&member);
-    }
-  }
-  if (matches.size() == 1) return Result<Json>(std::in_place, *matches.front());
-  return fail("'{}' does not name one member. Choose from: {}", printable(wanted), fmt::join(names, ", "));
-}
-
 }  // namespace
 
 Result<int> switchover_command(const Request& request) {

@@ -109,13 +109,14 @@ Result<GroupClient> GroupClient::open(const Request& request) {
   if (!services) return std::unexpected(services.error());
   auto target = target_of(*services, request);
   if (!target) return std::unexpected(target.error());
-  if (target->sentinels.empty() && !request.config.empty()) {
+  if (target->sentinels.empty() && !request.config.empty() && request.node.empty()) {
     return fail("{} names no sentinel. Use the config file of a sentinel, a proxy or a joined node, or add --host.",
                 printable(request.config));
   }
   if (target->sentinels.empty()) target->sentinels = {{"", Role::sentinel, {"127.0.0.1", kSentinelPort}}};
-  if (const char* password = std::getenv("REDISCLI_AUTH"); password != nullptr && target->for_sentinels.empty()) {
-    target->for_sentinels.password = password;
+  if (const char* password = std::getenv("REDISCLI_AUTH"); password != nullptr) {
+    if (target->for_sentinels.empty()) target->for_sentinels.password = password;
+    if (target->for_nodes.empty()) target->for_nodes.password = password;
   }
   return open(*std::move(target));
 }

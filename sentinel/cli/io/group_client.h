@@ -37,6 +37,8 @@ class GroupClient {
   static Result<GroupClient> open(const Request& request);
 
   const Target& target() const { return target_; }
+  const access::Login& node_login() const { return node_login_; }
+  net::Encryption* encryption() const { return encryption_.get(); }
 
   // Sends each server the questions for its role.
   std::vector<Probe> probe(std::span<const Server> servers) const;

@@ -29,6 +29,8 @@ Result<int> dispatch(const Request& request) try {
       return init_command(request);
     case Command::status:
       return status_command(request);
+    case Command::top:
+      return top_command(request);
     case Command::switchover:
       return switchover_command(request);
     case Command::recover:

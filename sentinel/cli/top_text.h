@@ -1,0 +1,14 @@
+// Renders the document of top_report() for a terminal. Pure, except for the time zone.
+#pragma once
+
+#include <cstddef>
+#include <string>
+
+#include "sentinel/status/status_text.h"
+
+namespace holdfast::sentinel::cli {
+
+// Shortens the lists so that all three fit into `height` lines. 0 means any height.
+std::string top_text(const Json& report, const StatusView& view, size_t height);
+
+}  // namespace holdfast::sentinel::cli
