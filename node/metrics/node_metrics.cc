@@ -157,6 +157,16 @@ void add_cluster(metrics::MetricSet& set, const ClusterFacts& cluster) {
             static_cast<double>(std::ranges::count_if(cluster.shards, alone)));
 }
 
+void add_site_pubsub(metrics::MetricSet& set, const metrics::InfoText& info, const std::string& site) {
+  const metrics::Labels own = {{"site_name", site}};
+  set.counter("holdfast_site_pubsub_sent_total", "Pub/Sub messages sent to other sites, counted for each peer.",
+              info.number("site_pubsub_sent").value_or(0), own);
+  set.counter("holdfast_site_pubsub_received_total", "Pub/Sub messages received from other sites.",
+              info.number("site_pubsub_received").value_or(0), own);
+  set.counter("holdfast_site_pubsub_dropped_total", "Pub/Sub messages that were not forwarded, counted for each peer.",
+              info.number("site_pubsub_dropped").value_or(0), own);
+}
+
 // The label is not called "site", because many Prometheus setups give that one to their targets.
 void add_site(metrics::MetricSet& set, const metrics::SiteCondition& site) {
   const metrics::Labels own = {{"site_name", site.name}};
@@ -204,7 +214,10 @@ metrics::MetricSet node_metrics(const NodeFacts& facts, bool answers) {
               static_cast<double>(facts.state_save_errors));
   metrics::add_certificate(set, facts.certificate_validity);
   const auto site = metrics::site_condition_of(info);
-  if (site) add_site(set, *site);
+  if (site) {
+    add_site(set, *site);
+    add_site_pubsub(set, info, site->name);
+  }
   add_refusals(set, facts, site.has_value());
   add_write_waits(set, facts.health.waits);
   add_strict_mode(set, facts, info);

@@ -8,6 +8,7 @@ import pytest
 from deployments import Refused, decoded
 from differential import Bare
 from harness import Server, Workspace, patience, poll
+from prometheus_server import fetch
 from releases import PREVIOUS, needs_previous
 from sites import Site, Sites, call, pipeline
 
@@ -46,7 +47,7 @@ def counts(site: Site) -> tuple:
 @pytest.mark.quick
 def test_every_kind_of_message_reaches_every_node_once(space: Workspace) -> None:
     with Sites(space, FORWARD, paris="pair", virginia="pair", tokyo="node") as sites:
-        paris, virginia, tokyo = sites.start()
+        paris, virginia, tokyo = sites.start(http=True)
         with subscribed(*paris.nodes, *virginia.nodes, *tokyo.nodes) as subscribers:
             assert paris("PUBLISH", "news", "plain") == 1
             pipeline(paris.entry, [("SPUBLISH", "shard", "sharded"), ("MULTI",), ("PUBLISH", "news", "queued"), ("EXEC",),
@@ -57,6 +58,7 @@ def test_every_kind_of_message_reaches_every_node_once(space: Workspace) -> None
                 site("PUBLISH", "news", site)
                 assert [subscriber.read() for subscriber in subscribers] == [f"news {site}"] * 5
         assert [counts(site) for site in sites] == [(10, 2, 0, ""), (2, 6, 0, ""), (2, 6, 0, "")]
+        poll(lambda: 'holdfast_site_pubsub_sent_total{site_name="paris"} 10\n' in fetch(paris.primary.http_port, "/metrics")[1], 30, "a metric counts")
 
 
 def test_a_message_follows_the_writes_before_it(space: Workspace) -> None:
