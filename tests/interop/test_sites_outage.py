@@ -120,9 +120,15 @@ def test_the_survivors_stay_level_and_a_returning_site_serves_nothing_that_was_d
             virginia("DEL", *SESSIONS[100:])
             paris("EVAL", INVALIDATE, 1, "tag:old")
             chat.wait_heard()
+            # On loopback, a site would catch up before any client could reach it.
+            pipeline(paris.entry, [("SET", f"picture:{number}", "x" * 10_000) for number in range(1000)])
+            for relay in sites.relays(tokyo):
+                relay.bytes_per_second = 2 * MB
 
         tokyo.start()
         served = poll(lambda: tokyo("MGET", *SESSIONS, *PAGES), 300, "Tokyo serves again", 0.01)
+        for relay in sites.relays(tokyo):
+            relay.bytes_per_second = None
         sites.wait_linked()
         chat.start("tokyo-again", tokyo)
         chat.wait_heard()

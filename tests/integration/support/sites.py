@@ -13,6 +13,7 @@ import re
 import shutil
 import socket
 import threading
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -61,6 +62,7 @@ class Relay(ThreadedServer):
     def __init__(self, target: int) -> None:
         self.target, self.flowing = target, threading.Event()
         self._is_cut, self._open, self._changed = False, set(), threading.Condition()
+        self.bytes_per_second: int | None = None  # on each connection
         self.flowing.set()
         super().__init__()
 
@@ -95,6 +97,8 @@ class Relay(ThreadedServer):
             while data := source.recv(1 << 18):
                 self.flowing.wait()
                 target.sendall(data)
+                if rate := self.bytes_per_second:
+                    time.sleep(len(data) / rate)
         self._shut_down({source, target})
 
     @staticmethod
