@@ -60,6 +60,9 @@ holdfast_library(node/replication DEPENDS common/base common/memory common/time 
 holdfast_library(node/persistence DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/metrics node/keyspace node/formats/primitives node/formats/values
                  node/formats/rdb node/formats/aof node/snapshot node/replication common/quorum node/formats/sites)
+# analysis/ is pure: it adds up the memory of keys by prefix.
+holdfast_library(node/analysis DEPENDS common/base common/resp node/types node/keyspace node/formats/primitives
+                 node/formats/rdb)
 # strict/ decides what a voter has promised and which voters count. It reaches the disk only through a FileSystem.
 holdfast_library(node/strict DEPENDS common/base common/time common/quorum common/fs common/log common/process
                  common/metrics node/replication)
@@ -87,7 +90,7 @@ holdfast_library(node/engine DEPENDS common/base common/memory common/time commo
                  common/access common/config common/hello common/session common/server common/handlers node/types
                  node/scripting/library node/scripting node/cluster/slots node/cluster/core node/cluster/routing
                  node/keyspace node/eviction node/collections node/formats/rdb node/replication node/role
-                 node/transactions node/tracking node/options node/json/path node/sites node/hotkeys
+                 node/transactions node/tracking node/options node/json/path node/sites node/hotkeys node/analysis
                  node/settings)
 holdfast_library(node/sites/lists DEPENDS common/base node/keyspace node/collections node/proxy node/sites node/engine)
 holdfast_library(node/sites/store DEPENDS common/base common/memory common/time node/json node/keyspace

@@ -26,6 +26,7 @@
 #include "common/process/system_check.h"
 #include "common/process/title.h"
 #include "common/tls/check.h"
+#include "node/analysis/file_analysis.h"
 #include "node/io/cluster/cluster_checks.h"
 #include "node/io/node_server.h"
 #include "node/io/process/role_file.h"
@@ -51,6 +52,7 @@ With "-", more directives are read from standard input.
   --check-system           check this host's kernel settings, memory and disk
   --test-memory MEGABYTES  test the RAM for faults
   --check-rdb FILE         validate an RDB file and summarize its contents
+  --analyze-rdb FILE       report its memory use in RESP, for "holdfast memory"
   --check-aof FILE         validate an AOF, given a file or the manifest
   --check-aof --fix [--yes] FILE
                            truncate it at the first error; --yes skips the prompt
@@ -186,6 +188,28 @@ int check_files(const config::CommandLine& line, FileSystem& fs) {
   return 1;
 }
 
+Result<node::FileReport> report_of_file(const std::string& path, FileSystem& fs) {
+  const auto file = fs.open(path, FileSystem::Mode::read);
+  if (!file) return std::unexpected(file.error());
+  node::FileSource source(**file);
+  SeededRandom random(system_random());
+  return node::analyze_rdb(source, random);
+}
+
+int analyze_file(const std::string& path, FileSystem& fs) {
+  log::set_level(log::Level::nothing);
+  const auto report = report_of_file(path, fs);
+  if (!report) {
+    const std::string quoted = in_quotes(report.error().text);  // It may contain a key's name.
+    fmt::print(stderr, "{}\n", quoted.substr(1, quoted.size() - 2));
+    return 1;
+  }
+  std::string reply;
+  resp::Writer writer(reply);
+  report->write(writer);
+  return std::fwrite(reply.data(), 1, reply.size(), stdout) == reply.size() ? 0 : 1;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -217,6 +241,8 @@ int main(int argc, char** argv) {
     case config::Mode::check_rdb:
     case config::Mode::check_aof:
       return check_files(*line, fs);
+    case config::Mode::analyze_rdb:
+      return analyze_file(line->arguments.front(), fs);
     case config::Mode::test_memory:
       return process::run_memory_test(*parse_uint64(line->arguments.front()));
     case config::Mode::run:

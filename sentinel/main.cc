@@ -490,6 +490,7 @@ int main_with(std::span<const std::string> arguments) {
     case config::Mode::print_config:
       return as_proxy ? proxy::start(*line, arguments) : start(*line);
     case config::Mode::check_rdb:
+    case config::Mode::analyze_rdb:
     case config::Mode::check_aof:
       break;
   }

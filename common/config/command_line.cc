@@ -39,6 +39,10 @@ Result<bool> take_mode(std::span<const std::string> words, std::string_view prog
     line.arguments = rest(first == "--check-rdb" ? 1 : 0);
     if (line.arguments.size() != 1)
       return fail("Usage: {} <rdb-file-name>", first == "--check-rdb" ? "holdfast-node --check-rdb" : program);
+  } else if (first == "--analyze-rdb") {
+    line.mode = Mode::analyze_rdb;
+    line.arguments = rest(1);
+    if (line.arguments.size() != 1) return fail("Usage: holdfast-node --analyze-rdb <rdb-file-name>");
   } else if (first == "--check-aof" || program.ends_with("-check-aof")) {
     line.mode = Mode::check_aof;
     line.arguments = rest(first == "--check-aof" ? 1 : 0);

@@ -24,6 +24,7 @@ enum class Mode {
   check_config,  // --check-config, with a config and options
   print_config,  // --print-config, with a config and options
   check_rdb,     // --check-rdb FILE, or called redis-check-rdb / holdfast-check-rdb
+  analyze_rdb,   // --analyze-rdb FILE
   check_aof,     // --check-aof [--fix] FILE, or called redis-check-aof / holdfast-check-aof
 };
 

@@ -23,6 +23,7 @@
 #include "node/engine/link_control.h"
 #include "node/engine/local_expiries.h"
 #include "node/engine/lost_slots.h"
+#include "node/engine/memory_analyses.h"
 #include "node/engine/monitors.h"
 #include "node/engine/persistence_control.h"
 #include "node/engine/prefetcher.h"
@@ -67,10 +68,11 @@ Node::Node(int databases, NodeConfig config, CommandTable table, Parts parts)
       foreign_migrations_(std::make_unique<ForeignMigrations>(*this)),
       compaction_(std::make_unique<CompactionState>()),
       compression_(std::make_unique<CompressionCount>()),
-      debug_(std::make_unique<DebugSwitches>()) {
+      debug_(std::make_unique<DebugSwitches>()),
+      memory_analyses_(std::make_unique<MemoryAnalyses>(*this)) {
   for (KeyspaceObserver* observer :
        std::initializer_list<KeyspaceObserver*>{unsynced_.get(), this, watches_.get(), &blocking_->observer(),
-                                                local_expiries_.get(), invalidations_.get()}) {
+                                                local_expiries_.get(), invalidations_.get(), memory_analyses_.get()}) {
     keys_.add_observer(*observer);
   }
   watch_keys(publishes_of_keys());

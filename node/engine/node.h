@@ -51,6 +51,7 @@ class Libraries;
 class LinkControl;
 class LocalExpiries;
 class LostSlots;
+class MemoryAnalyses;
 class MigrationPeers;
 class Monitors;
 class PersistenceControl;
@@ -186,6 +187,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   Invalidations& invalidations() { return *invalidations_; }
   Libraries& libraries() { return *libraries_; }
   LostSlots& lost_slots() { return *lost_slots_; }
+  MemoryAnalyses& memory_analyses() { return *memory_analyses_; }
   ForeignMigrations& foreign_migrations() { return *foreign_migrations_; }
   // Returns the scripts of EVAL with their interpreter, which are created at the first call.
   scripting::ScriptCache& scripts();
@@ -313,6 +315,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   std::unique_ptr<CompactionState> compaction_;
   std::unique_ptr<CompressionCount> compression_;
   std::unique_ptr<DebugSwitches> debug_;
+  std::unique_ptr<MemoryAnalyses> memory_analyses_;
   SettingsControl* settings_ = nullptr;
   std::optional<LoadingState> loading_;
   server::Session* primary_session_ = nullptr;

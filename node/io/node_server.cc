@@ -29,6 +29,7 @@
 #include "node/engine/active_expiry.h"
 #include "node/engine/blocking.h"
 #include "node/engine/commit_gate.h"
+#include "node/engine/memory_analyses.h"
 #include "node/engine/statistics.h"
 #include "node/io/persistence/counted_source.h"
 #include "node/io/persistence/state_adoption.h"
@@ -92,6 +93,7 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
       tracked_keys_(background_.add([this](Instant until) { return node_.invalidations().tidy(clock_, until); })),
       script_garbage_(background_.add([this](Instant until) { return node_.collect_script_garbage(until); })),
       lost_slots_(background_.add([this](Instant until) { return cluster_->lost_slots().slice(until); })),
+      analyses_(background_.add([this](Instant until) { return node_.memory_analyses().slice(until); })),
       snapshots_({io_, fs_, clock_, node_.keys(), background_, options.rdb_key_save_delay}),
       signals_(io_.get_executor()),
       tick_timer_(io_.get_executor()),
@@ -557,6 +559,7 @@ void NodeServer::tick() {
   if (node_.active_expiry().running()) background_.want(expiry_, ExpiryCycle::share(options_.engine.expire_effort));
   if (node_.invalidations().must_tidy()) background_.want(tracked_keys_, kTidyingShare);
   if (const double share = node_.script_garbage_share(); share > 0) background_.want(script_garbage_, share);
+  if (node_.memory_analyses().any()) background_.want(analyses_, MemoryAnalyses::kShare);
   check_resync();
   links_.tick();
   settings_.tick();

@@ -131,7 +131,7 @@ class NodeServer {
   BackgroundDriver background_;
   Compactor compactor_;
   CompressionDriver compression_;
-  SlicePlanner::TaskId expiry_, tracked_keys_, script_garbage_, lost_slots_;
+  SlicePlanner::TaskId expiry_, tracked_keys_, script_garbage_, lost_slots_, analyses_;
   SnapshotRunner snapshots_;
   SiteDriver sites_{{options_, site_password_file_.passwords(), tls_, fs_, node_, server_, replication_.role(),
                      replication_.stream(), replication_host_, persistence_, snapshots_, background_}};

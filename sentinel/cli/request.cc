@@ -48,6 +48,9 @@ constexpr CommandRow kCommandRows[] = {
     {Command::recover, "recover", "", "restart a group that waits for lost members",
      "Continues with the members that remain when the group cannot recover by itself.\n"
      "It explains which writes would be lost, and asks first."},
+    {Command::memory, "memory", "[MEMBER]", "show what fills the memory of a node",
+     "Shows the memory by key prefix and type, the largest keys, and what is not data.\n"
+     "It analyzes this member, or else a replica, or the primary if no replica is up."},
     {Command::doctor, "doctor", "", "check this host and its connections to the members",
      "Checks this host's services, config files and disks, and its connection to every\n"
      "member. The exit status is 1 if it finds a problem."},
@@ -63,7 +66,7 @@ constexpr CommandSet set_of(std::initializer_list<Command> commands) {
 
 constexpr CommandSet kInit = set_of({Command::init_member, Command::init_proxy});
 constexpr CommandSet kQueries =
-    set_of({Command::status, Command::switchover, Command::recover, Command::doctor, Command::top});
+    set_of({Command::status, Command::switchover, Command::recover, Command::doctor, Command::top, Command::memory});
 
 struct OptionRow {
   std::string_view name, value;
@@ -90,8 +93,12 @@ constexpr OptionRow kOptionRows[] = {
     {"--json", "", set_of({Command::top}), &Request::json, "print JSON"},
     {"--sort", "cpu|bytes", set_of({Command::top}), &Request::sort, "rank by only one of them"},
     {"--count", "ROWS", set_of({Command::top}), &Request::count, "show this many rows in each list, up to 64"},
-    {"--node", "HOST[:PORT]", set_of({Command::top}), &Request::node, "ask only this node, and no sentinel"},
+    {"--node", "HOST[:PORT]", set_of({Command::top, Command::memory}), &Request::node,
+     "ask only this node, and no sentinel"},
     {"--yes", "", kInit | set_of({Command::recover}), &Request::yes, "continue without asking"},
+    {"--rdb", "FILE", set_of({Command::memory}), &Request::rdb, "analyze this RDB file instead of a node"},
+    {"--count", "ROWS", set_of({Command::memory}), &Request::count, "show this many prefixes (20)"},
+    {"--json", "", set_of({Command::memory}), &Request::json, "print JSON, with up to 1000 prefixes"},
     {"--group", "NAME", kInit, &Request::group, "the group's name (mymaster)"},
     {"--group", "NAME", kQueries, &Request::group, "the group, if there are several"},
     {"--config", "FILE", kQueries, &Request::config, "use this config file instead of the installed ones"},
@@ -212,6 +219,17 @@ Result<> read_arguments(Request& request, const CommandRow& command, std::span<c
   return {};
 }
 
+Result<> check_memory(const Request& request) {
+  const bool has_member = !request.operands.empty();
+  if (has_member && request.operands.front().ends_with(".rdb")) {
+    return fail("To analyze a file, use: holdfast memory --rdb {}", printable(request.operands.front()));
+  }
+  if (int{!request.rdb.empty()} + int{!request.node.empty()} + int{has_member || !request.host.empty()} > 1) {
+    return fail("--rdb and --node ask no sentinel, so they cannot be combined with each other, a member or --host.");
+  }
+  return {};
+}
+
 Result<> check_hosts(const Request& request, const CommandRow& command) {
   std::set<std::string> seen;
   for (const std::string& host : request.operands) {
@@ -250,6 +268,7 @@ Result<> check_request(const Request& request, const CommandRow& command) {
   if (int{request.ask_password} + int{request.generate_password} + int{!request.password_file.empty()} > 1) {
     return fail("Use only one of --password-file, --generate-password and --ask-password.");
   }
+  if (request.command == Command::memory) return check_memory(request);
   if (request.watch && request.wait) return fail("Use either --watch or --wait.");
   if (request.timeout_seconds != 0 && !request.wait) return fail("--timeout applies only to --wait.");
   return request.command == Command::top ? check_top(request) : Result<>();

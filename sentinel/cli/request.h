@@ -11,7 +11,19 @@
 
 namespace holdfast::sentinel::cli {
 
-enum class Command : uint8_t { help, version, dev, init_member, init_proxy, status, switchover, recover, doctor, top };
+enum class Command : uint8_t {
+  help,
+  version,
+  dev,
+  init_member,
+  init_proxy,
+  status,
+  switchover,
+  recover,
+  doctor,
+  top,
+  memory
+};
 
 inline constexpr int kUsageError = 64;  // An exit status that `holdfast status` does not use for a group's health.
 
@@ -26,8 +38,8 @@ struct Request {
   bool cache = false, generate_password = false, ask_password = false, yes = false;
   bool json = false, watch = false, wait = false, tls_verify_names = false;
 
-  // These are for top. The numbers are 0 if they are not given.
-  std::string node, sort;
+  // These are for top and memory. The numbers are 0 if they are not given.
+  std::string node, sort, rdb;
   int64_t duration_seconds = 0, count = 0;
 
   bool has_tls() const { return !tls_cert.empty(); }

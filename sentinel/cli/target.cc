@@ -132,6 +132,14 @@ Server proxy_server(const Service& proxy) {
   return {"", Role::proxy, {own_address(proxy.config), proxy.config.port("port", kNodePort)}};
 }
 
+Result<Server> node_at(const std::string& address) {
+  const auto given = parse_member_address(address);
+  if (!given || !looks_like_host(given->node.host) || given->node.port == 0 || given->sentinel_port != 0) {
+    return fail("--node needs a node's HOST or HOST:PORT, not '{}'.", printable(address));
+  }
+  return Server{address, Role::node, given->node};
+}
+
 Result<Target> target_of(std::span<const Service> services, const Request& request) {
   std::vector<Service> ordered(services.begin(), services.end());
   // The proxy of a second group comes last, and may have the same group name.

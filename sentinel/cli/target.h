@@ -37,6 +37,9 @@ struct Target {
 // Returns where this host's applications reach its proxy without TLS. The port is 0 if they cannot.
 Server proxy_server(const Service& proxy);
 
+// Returns the node that --node names.
+Result<Server> node_at(const std::string& address);
+
 // The request's options override the files. Without any sentinel in them, the result has no sentinels.
 Result<Target> target_of(std::span<const Service> services, const Request& request);
 

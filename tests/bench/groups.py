@@ -15,6 +15,7 @@ from bench import Bench
 from caching import caching
 from connections import connections
 from failover import failover
+from key_analysis import key_analysis
 from loading import loading
 from memory_kinds import memory_kinds
 from saving import saving
@@ -54,6 +55,7 @@ DEVELOPER: Groups = {
     "connections": (connections, "The cost of idle connections, and how many the server accepts."),
     "stalls": (stalls, "How long background work delays a client, with 16-byte keys and 100-byte values. The \"nothing\" rows are the baseline. "
                "FLUSHALL without ASYNC and an HSET that replaces a large value free memory synchronously."),
+    "key-analysis": (key_analysis, "`holdfast memory` and `redis-cli --memkeys`, beside a client that pings. The typical keys include one large set."),
     "load": (loading, "Loading the data at startup."),
     "save": (saving, "Background saves while 50 clients write. Throughput is relative to an identical server that is not saving."),
     "sync": (syncing, "A full sync under write load."),

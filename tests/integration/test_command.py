@@ -214,5 +214,5 @@ def test_the_reference_covers_every_command_and_option() -> None:
     page = (ROOT / "docs/reference/holdfast.md").read_text()
     commands = re.findall(r"^  ([a-z]+(?: [a-z]+)?) ", run("--help")[1], re.M)
     options = {option for command in commands for option in re.findall(r"^  (--\S+)", run(*command.split(), "--help")[1], re.M)}
-    assert len(commands) == 7 and "--yes" in options
+    assert len(commands) == 9 and "--yes" in options
     assert [word for word in (*commands, *options) if f"`{word}" not in page] == []

@@ -242,7 +242,7 @@ LATER = {"hexpire", "hpexpire", "hexpireat", "hpexpireat", "httl", "hpttl", "hex
          "increx", "xdelex", "xackdel", "xnack", "xcfgset", "xidmprecord", "script|show",
          "client|capa", "commandlog", "commandlog|get", "commandlog|help", "commandlog|len", "commandlog|reset",
          "hotkeys", "hotkeys|get", "hotkeys|help", "hotkeys|live", "hotkeys|reset", "hotkeys|start", "hotkeys|stop",
-         "trimslots", "cluster|flushslot", "cluster|myshardid", "cluster|syncslots",
+         "trimslots", "memory|analyze", "cluster|flushslot", "cluster|myshardid", "cluster|syncslots",
          "dataset", "dataset|help", "dataset|restore", "proxy", "proxy|help", "proxy|open", "proxy|resume", "proxy|watch",
          "proxy|read", "proxy|status", "proxy|trunk", "site", "site|forget", "site|hello", "site|help", "site|join", "site|wait",
          "settings", "settings|help", "settings|list", "settings|reset", "settings|restore"}

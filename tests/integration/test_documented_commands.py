@@ -67,7 +67,7 @@ NODE_CALLS = [
     *each("{} h FIELDS 1 f", ["HTTL", "HPTTL", "HEXPIRETIME", "HPEXPIRETIME", "HPERSIST", "HGETDEL"]),
     *each("HGETEX h {} FIELDS 1 f", ["PERSIST", *EXPIRIES]),
     *each("HSETEX h {} FIELDS 1 f 2", ["NX", "XX", "FNX", "FXX", "KEEPTTL", *EXPIRIES]),
-    "HSCAN h 0 NOVALUES", "ZSCAN z 0 NOSCORES", *each("{} z a WITHSCORE", ["ZRANK", "ZREVRANK"]),
+    "MEMORY ANALYZE 0", "HSCAN h 0 NOVALUES", "ZSCAN z 0 NOSCORES", *each("{} z a WITHSCORE", ["ZRANK", "ZREVRANK"]),
     *each("{} 1 z AGGREGATE COUNT", ["ZINTER", "ZUNION", "ZINTERSTORE d", "ZUNIONSTORE d"]),
     *each("{} geo BYPOLYGON 3 0 0 2 0 1 2", ["GEOSEARCH", "GEOSEARCHSTORE d"]),
     *each("XADD x {} * f v", ["IDMP p i", "IDMPAUTO p", *REFERENCES]), *each("XTRIM x MAXLEN 0 {}", REFERENCES),

@@ -1,6 +1,7 @@
 // MEMORY: estimates what a key costs, and shows what uses how much memory.
 #include "common/command/command_replies.h"
 #include "common/handlers/connection_commands.h"
+#include "node/commands/server/memory_analysis.h"
 #include "node/commands/server/memory_report.h"
 #include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
@@ -88,6 +89,14 @@ void memory_purge(Call& call) {
 using namespace command;  // flags
 
 constexpr CommandRow kMemorySubcommands[] = {
+    {{.name = "analyze",
+      .arity = 3,
+      .flags = kNoScript,
+      .categories = kKeyspace | kReadCategory,
+      .group = "server",
+      .since = "7.4.0",
+      .tips = "nondeterministic_output request_policy:special"},
+     memory_analyze},
     {{.name = "doctor",
       .arity = 2,
       .group = "server",
@@ -125,6 +134,9 @@ constexpr CommandRow kMemoryRows[] = {
 constexpr std::string_view kMemoryReference = R"(
 memory
   Inspects memory use
+memory|analyze cursor
+  Adds up the memory of keys by prefix in the background; call it with 0, then with each returned cursor
+  O(N) in the background, N the number of keys
 memory|doctor
   Explains where memory is lost and what may help
 memory|help

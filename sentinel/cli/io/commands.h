@@ -15,5 +15,6 @@ Result<int> top_command(const Request& request);
 Result<int> switchover_command(const Request& request);
 Result<int> recover_command(const Request& request);
 Result<int> doctor_command(const Request& request);
+Result<int> memory_command(const Request& request);
 
 }  // namespace holdfast::sentinel::cli

@@ -128,12 +128,12 @@ std::map<std::string, UnitState> read_units() {
 }
 
 Result<std::vector<Service>> find_services(const Request& request) {
-  const bool given = !request.config.empty();
+  const bool given = !request.config.empty(), has_address = !request.host.empty() || !request.node.empty();
   std::vector<Service> services = given ? std::vector{plain_service(Role::node, request.config)} : installed_services();
   for (Service& service : services) {
     const auto read = read_config(service);
     // A unit without its file is for `holdfast doctor` to report, and must not hide the others.
-    if (!read && (given || (read.error().code == EACCES && request.host.empty()))) return std::unexpected(read.error());
+    if (!read && (given || (read.error().code == EACCES && !has_address))) return std::unexpected(read.error());
     if (given) service.role = role_of_config(service.config, service.config_file);
   }
   return services;

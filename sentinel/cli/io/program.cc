@@ -37,6 +37,8 @@ Result<int> dispatch(const Request& request) try {
       return recover_command(request);
     case Command::doctor:
       return doctor_command(request);
+    case Command::memory:
+      return memory_command(request);
   }
   return 0;
 } catch (const Json::exception& error) {

@@ -7,7 +7,6 @@
 #include <list>
 #include <utility>
 
-#include "common/base/member_address.h"
 #include "sentinel/cli/io/commands.h"
 #include "sentinel/cli/io/group_client.h"
 #include "sentinel/cli/io/load_feed.h"
@@ -87,11 +86,9 @@ class TopWatcher {
 
   Result<std::vector<Server>> wanted_nodes() {
     if (!request_.node.empty()) {
-      const auto given = parse_member_address(request_.node);
-      if (!given || !looks_like_host(given->node.host) || given->node.port == 0 || given->sentinel_port != 0) {
-        return fail("--node needs a node's HOST or HOST:PORT, not '{}'.", printable(request_.node));
-      }
-      return std::vector<Server>{{request_.node, Role::node, given->node}};
+      const auto node = node_at(request_.node);
+      if (!node) return std::unexpected(node.error());
+      return std::vector{*node};
     }
     const auto view = client_.view();
     if (!view) return fail("{}\nTo watch a node without its sentinels, use --node.", view.error().text);

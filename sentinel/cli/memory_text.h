@@ -1,0 +1,15 @@
+// Renders the report of `holdfast memory` for a terminal. Pure, except for the time zone.
+#pragma once
+
+#include <cstddef>
+#include <string>
+
+#include "sentinel/status/status_text.h"
+
+namespace holdfast::sentinel::cli {
+
+// `report` is what --json prints, so its names are already printable. Shows up to `rows` prefixes, and half as many of
+// the largest keys. Throws Json::exception if the report has another form.
+std::string memory_text(const Json& report, size_t rows, const StatusView& view);
+
+}  // namespace holdfast::sentinel::cli
