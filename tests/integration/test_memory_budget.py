@@ -123,10 +123,10 @@ def test_a_full_replica_gets_another_dataset(containers: Containers) -> None:
 
 
 @pytest.mark.long
-def test_a_cache_evicts_for_waste_that_compaction_cannot_remove(containers: Containers) -> None:
-    """The allocator adds a page to each block of 16 KB or more."""
+def test_a_cache_evicts_for_waste_that_compaction_cannot_remove(containers: Containers, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("MALLOC_CONF", "slab_sizes:10240-10240:3")  # Each block of 10 KB gets a slab of 12 KB.
     node = containers.start(CACHE)
-    write_unrefused(node, 0.8, 16_300)
+    write_unrefused(node, 0.8, 10_000)
     node.wait_log("so the node evicts keys below maxmemory")
 
 

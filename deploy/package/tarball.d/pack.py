@@ -17,7 +17,8 @@ ROOT = HERE.parents[2]
 PROGRAMS = ("holdfast-node", "holdfast-sentinel")
 REDIS_CLI = Path("/usr/bin/redis-cli")
 # These libraries are compiled into the programs, so their licences apply although the tarball has none of their files.
-HEADER_LIBRARIES = {Path("/usr/include", header) for header in ("boost/asio.hpp", "nlohmann/json.hpp", "xxhash.h")}
+HEADER_LIBRARIES = {Path("/usr/include", header)
+                    for header in ("boost/asio.hpp", "jemalloc/jemalloc.h", "nlohmann/json.hpp", "xxhash.h")}
 # The demo needs redis-py, which imports the others.
 PYTHON_MODULES = [Path("/usr/lib/python3/dist-packages", name) for name in ("redis", "async_timeout", "deprecated", "packaging", "wrapt")]
 
