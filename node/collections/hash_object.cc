@@ -18,6 +18,9 @@ Listpack::Position find_field(const Listpack& pack, std::string_view field) {
   return pack.find(pack.first(), field, 2);
 }
 
+// Redis leaves its listpack for a long element, but not for an expiry.
+FlatTable::Bounds flat_bounds(bool has_long) { return has_long ? FlatTable::kUsual : FlatTable::kWide; }
+
 void set_flat_expiry(FlatTable& fields, size_t index, int64_t expires_ms) {
   if (expires_ms == HashObject::kNoExpiry) {
     if (index < fields.ordered()) fields.unorder(index);
@@ -216,9 +219,9 @@ std::unique_ptr<HashObject::Table> HashObject::to_table() const {
   return table;
 }
 
-void HashObject::leave_listpack() {
+void HashObject::leave_listpack(bool has_long) {
   if (shaped() != nullptr) unshape();
-  if (auto fields = FlatTable::of_pairs(*packed())) {
+  if (auto fields = FlatTable::of_pairs(*packed(), flat_bounds(has_long))) {
     form_ = std::move(*fields);
   } else {
     form_ = to_table();
@@ -226,7 +229,7 @@ void HashObject::leave_listpack() {
 }
 
 void HashObject::note_long_element() {
-  if (is_listpack()) leave_listpack();
+  if (is_listpack()) leave_listpack(true);
   if (auto* fields = std::get_if<FlatTable>(&form_)) fields->mark();
 }
 
@@ -257,13 +260,14 @@ bool HashObject::set(std::string_view field, std::string_view value, const Encod
       if (size() > limits.hash_entries) form_ = to_table();
       return true;
     }
-    leave_listpack();
+    leave_listpack(is_long);
   }
   if (auto* fields = std::get_if<FlatTable>(&form_)) {
     const size_t index = fields->find(field);
     const bool fresh = index == FlatTable::kNone;
-    if (fresh ? fields->size() < limits.hash_entries && fields->append(field, value)
-              : fields->set_value(index, value)) {
+    const FlatTable::Bounds bounds = flat_bounds(is_long || fields->marked());
+    if (fresh ? fields->size() < limits.hash_entries && fields->append(field, value, bounds)
+              : fields->set_value(index, value, bounds)) {
       if (is_long) fields->mark();
       set_flat_expiry(*fields, fresh ? fields->size() - 1 : index, expires_ms);
       return fresh;
@@ -303,7 +307,7 @@ bool HashObject::erase(std::string_view field) {
 void HashObject::set_expiry(std::string_view field, int64_t expires_ms) {
   if (is_listpack()) {
     if (expires_ms == kNoExpiry) return;
-    leave_listpack();
+    leave_listpack(false);
   }
   if (auto* fields = std::get_if<FlatTable>(&form_)) {
     const size_t index = fields->find(field);

@@ -175,7 +175,7 @@ class HashObject final : public Object {
   bool set_packed(std::string_view field, std::string_view value);
   void unshape();
   // Changes a hash that is_listpack() to a flat table, if that can hold it, or else to a table.
-  void leave_listpack();
+  void leave_listpack(bool has_long);
   void note_long_element();
   std::unique_ptr<Table> to_table() const;
 

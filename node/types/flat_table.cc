@@ -1,6 +1,6 @@
 #include "node/types/flat_table.h"
 
-#include <array>
+#include <bit>
 #include <cstring>
 #include <new>
 
@@ -11,8 +11,6 @@
 namespace holdfast::node {
 
 namespace {
-
-static_assert(FlatTable::kMaxRecordBytes <= INT16_MAX, "shift_offsets() compares offsets as signed numbers");
 
 uint8_t tag_of(std::string_view name) { return static_cast<uint8_t>(quick_hash(name) >> 24); }
 
@@ -34,7 +32,7 @@ void move_item(uint8_t* items, size_t from, size_t to) {
 
 FlatTable::FlatTable(size_t bytes) {
   reserve(bytes);
-  bytes_ = static_cast<uint16_t>(bytes);
+  bytes_ = static_cast<uint32_t>(bytes);
 }
 
 FlatTable::FlatTable() : FlatTable(kTrailerBytes) { std::memset(data_, 0, kTrailerBytes); }
@@ -52,7 +50,7 @@ void FlatTable::reserve(size_t bytes) {
   if (grown == nullptr) throw std::bad_alloc();
   if (lent_) std::memcpy(grown, data_, bytes_);
   data_ = static_cast<uint8_t*>(grown);
-  capacity_ = static_cast<uint16_t>(larger);
+  capacity_ = larger & kCapacityBits;
   lent_ = false;
 }
 
@@ -77,24 +75,24 @@ uint8_t* FlatTable::splice(const uint8_t* at, size_t removed, size_t added) {
   const size_t after = bytes_ - removed + added;
   reserve(after);
   std::memmove(data_ + offset + added, data_ + offset + removed, bytes_ - offset - removed);
-  bytes_ = static_cast<uint16_t>(after);
+  bytes_ = static_cast<uint32_t>(after);
   return data_ + offset;
 }
 
 void FlatTable::shift_offsets(size_t offset, ptrdiff_t change) {
-  using Eight [[gnu::vector_size(16)]] = int16_t;
-  const auto last_kept = static_cast<int16_t>(offset), by = static_cast<int16_t>(change);
+  using Eight [[gnu::vector_size(16)]] = uint16_t;
+  const auto last_kept = static_cast<uint16_t>(offset), by = static_cast<uint16_t>(change);  // sums wrap around
   uint8_t* at = offsets();
   size_t left = size();
   for (; left >= 8; left -= 8, at += sizeof(Eight)) {
     Eight some;
     std::memcpy(&some, at, sizeof some);
-    some += (some > last_kept) & by;
+    some += std::bit_cast<Eight>(some > last_kept) & by;
     std::memcpy(at, &some, sizeof some);
   }
   for (; left > 0; --left, at += kOffsetBytes) {
-    const auto one = listpack::load_word<int16_t>(at);
-    if (one > last_kept) listpack::store_word(at, static_cast<int16_t>(one + by));
+    const auto one = listpack::load_word<uint16_t>(at);
+    if (one > last_kept) listpack::store_word(at, static_cast<uint16_t>(one + by));
   }
 }
 
@@ -113,29 +111,27 @@ uint8_t* FlatTable::put_text(uint8_t* to, std::string_view text) {
   return to + text.size();
 }
 
-std::optional<FlatTable> FlatTable::of_pairs(const Listpack& pairs) {
+std::optional<FlatTable> FlatTable::of_pairs(const Listpack& pairs, Bounds bounds) {
   const size_t count = pairs.count() / 2;
-  if (count > kMaxElements) return std::nullopt;
-  std::array<uint8_t, kMaxRecordBytes> records;
-  std::array<uint16_t, kMaxElements> offsets;
-  std::array<uint8_t, kMaxElements> tags;
-  size_t bytes = 0, element = 0;
+  size_t bytes = 0;
   Listpack::Scratch scratch;
-  for (auto at = pairs.first(); at != Listpack::kEnd; at = pairs.next(at), ++element) {
-    const std::string_view text = pairs.get(at).view(scratch);
-    if (!holds(count, bytes + stored_bytes(text))) return std::nullopt;
-    if (element % 2 == 0) {
-      offsets[element / 2] = static_cast<uint16_t>(bytes);
-      tags[element / 2] = tag_of(text);
-    }
-    put_text(records.data() + bytes, text);
-    bytes += stored_bytes(text);
+  for (auto at = pairs.first(); at != Listpack::kEnd; at = pairs.next(at)) {
+    const size_t added = stored_bytes(pairs.get(at).view(scratch));
+    bytes += added;
+    if (!holds(bounds, count, bytes, added)) return std::nullopt;
   }
   FlatTable table(bytes + count * (kOffsetBytes + 1) + kTrailerBytes);
-  uint8_t* to = std::copy_n(records.data(), bytes, table.data_);
-  for (size_t index = 0; index < count; ++index, to += kOffsetBytes) listpack::store_word(to, offsets[index]);
-  std::fill_n(std::copy_n(tags.data(), count, to), kTrailerBytes, uint8_t{0});
+  std::memset(table.trailer(), 0, kTrailerBytes);
   table.set_counts(count, 0);
+  uint8_t *to = table.data_, *offset = table.offsets(), *tag = table.tags();
+  for (auto at = pairs.first(); at != Listpack::kEnd; at = pairs.next(at), offset += kOffsetBytes) {
+    const std::string_view name = pairs.get(at).view(scratch);
+    listpack::store_word(offset, static_cast<uint16_t>(to - table.data_));
+    *tag++ = tag_of(name);
+    to = put_text(to, name);
+    at = pairs.next(at);
+    to = put_text(to, pairs.get(at).view(scratch));
+  }
   return table;
 }
 
@@ -152,10 +148,10 @@ size_t FlatTable::find(std::string_view name) const {
   return kNone;
 }
 
-bool FlatTable::append(std::string_view name, std::string_view value) {
+bool FlatTable::append(std::string_view name, std::string_view value, Bounds bounds) {
   const size_t count = size(), ordered_count = ordered();
   const size_t offset = record_bytes(), length = stored_bytes(name) + stored_bytes(value);
-  if (!holds(count + 1, offset + length)) return false;
+  if (!holds(bounds, count + 1, offset + length, length)) return false;
   // Open all gaps in one pass from the end: each piece moves by the sum of the gaps before it.
   const size_t added = length + kOffsetBytes + 1;
   reserve(bytes_ + added);
@@ -167,19 +163,19 @@ bool FlatTable::append(std::string_view name, std::string_view value) {
   listpack::store_word(end_of_offsets + length, static_cast<uint16_t>(offset));
   std::memmove(data_ + offset + length, data_ + offset, static_cast<size_t>(end_of_offsets - data_) - offset);
   put_text(put_text(data_ + offset, name), value);
-  bytes_ = static_cast<uint16_t>(bytes_ + added);
+  bytes_ = static_cast<uint32_t>(bytes_ + added);
   set_counts(count + 1, ordered_count);
   return true;
 }
 
-bool FlatTable::set_value(size_t index, std::string_view value) {
+bool FlatTable::set_value(size_t index, std::string_view value, Bounds bounds) {
   const auto offset = static_cast<size_t>(end_of(name(index)) - data_);
   const size_t before = stored_bytes(text_at(data_ + offset)), after = stored_bytes(value);
   if (after == before) {
     put_text(data_ + offset, value);
     return true;
   }
-  if (!holds(size(), record_bytes() - before + after)) return false;
+  if (!holds(bounds, size(), record_bytes() - before + after, after)) return false;
   shift_offsets(offset, static_cast<ptrdiff_t>(after) - static_cast<ptrdiff_t>(before));
   put_text(splice(data_ + offset, before, after), value);
   trim();
@@ -227,7 +223,7 @@ void FlatTable::erase(size_t index) {
   keep_up_to(offset, kOffsetBytes);
   keep_up_to(tag, 1);
   keep_up_to(end, 0);
-  bytes_ = static_cast<uint16_t>(to - data_);
+  bytes_ = static_cast<uint32_t>(to - data_);
   set_counts(count - 1, ordered_count - static_cast<size_t>(has_word));
   trim();
 }

@@ -37,12 +37,18 @@ class FlatTable {
   // allocations of a hash table.
   static constexpr size_t kMaxElements = 256, kMaxRecordBytes = 8192;
   static constexpr size_t kNone = SIZE_MAX;
+  struct Bounds {
+    size_t elements, record_bytes;
+  };
+  static constexpr Bounds kUsual = {kMaxElements, kMaxRecordBytes};
+  // For a value that Redis keeps in a listpack, which is slower still. A hash table would take twice its memory.
+  static constexpr Bounds kWide = {1024, UINT16_MAX};
 
   FlatTable();
   explicit FlatTable(const LentBytes& lent)
       : data_(lent.data),
-        bytes_(static_cast<uint16_t>(lent.size)),
-        capacity_(static_cast<uint16_t>(lent.capacity)),
+        bytes_(static_cast<uint32_t>(lent.size)),
+        capacity_(lent.capacity & kCapacityBits),
         lent_(true) {}
   ~FlatTable() {
     if (!lent_) std::free(data_);
@@ -51,8 +57,10 @@ class FlatTable {
   FlatTable& operator=(FlatTable&& other) noexcept {
     std::swap(data_, other.data_);
     std::swap(bytes_, other.bytes_);
-    std::swap(capacity_, other.capacity_);
-    std::swap(lent_, other.lent_);
+    const uint32_t capacity = capacity_;
+    const bool lent = lent_;
+    capacity_ = other.capacity_, lent_ = other.lent_;
+    other.capacity_ = capacity & kCapacityBits, other.lent_ = lent;
     return *this;
   }
   FlatTable(const FlatTable&) = delete;
@@ -63,7 +71,7 @@ class FlatTable {
   }
 
   // Converts a listpack of names and values in turn. Returns nothing if they exceed the limits.
-  static std::optional<FlatTable> of_pairs(const Listpack& pairs);
+  static std::optional<FlatTable> of_pairs(const Listpack& pairs, Bounds bounds = kUsual);
 
   std::string_view bytes() const { return {reinterpret_cast<const char*>(data_), bytes_}; }
   // Returns the block as a packed value, if it has at most `most` bytes.
@@ -127,8 +135,8 @@ class FlatTable {
   // --- Changing. Texts must not lie in the table ---
   // Adds an unordered element at the end. Its name must be absent. These two return false and change nothing if the
   // table would exceed its limits.
-  bool append(std::string_view name, std::string_view value = {});
-  bool set_value(size_t index, std::string_view value);
+  bool append(std::string_view name, std::string_view value = {}, Bounds bounds = kUsual);
+  bool set_value(size_t index, std::string_view value, Bounds bounds = kUsual);
   // Gives an element a word, and moves it in front of the element that now has the index `before`, which is at most
   // ordered().
   void order(size_t index, size_t before, int64_t word);
@@ -141,6 +149,7 @@ class FlatTable {
 
  private:
   static constexpr size_t kWordBytes = 8, kOffsetBytes = 2, kTrailerBytes = 5;
+  static constexpr uint32_t kCapacityBits = (1 << 24) - 1;
   static constexpr uint8_t kLongText = 128;  // the least length that takes two bytes, and the flag in the first of them
 
   explicit FlatTable(size_t bytes);  // leaves the block uninitialised
@@ -165,7 +174,10 @@ class FlatTable {
   static size_t stored_bytes(std::string_view text) { return (text.size() < kLongText ? 1 : 2) + text.size(); }
   // Stores a text with its length, and returns the end.
   static uint8_t* put_text(uint8_t* to, std::string_view text);
-  static bool holds(size_t elements, size_t bytes) { return elements <= kMaxElements && bytes <= kMaxRecordBytes; }
+  // `added` is the part of `bytes` that is new. Limiting it keeps each text's length within its two bytes.
+  static bool holds(Bounds bounds, size_t elements, size_t bytes, size_t added) {
+    return elements <= bounds.elements && bytes <= bounds.record_bytes && added <= kMaxRecordBytes;
+  }
 
   void set_counts(size_t size, size_t ordered);
   void reserve(size_t bytes);
@@ -179,8 +191,9 @@ class FlatTable {
   void move_index(size_t from, size_t to);
 
   uint8_t* data_ = nullptr;
-  uint16_t bytes_ = 0, capacity_ = 0;
-  bool lent_ = false;
+  uint32_t bytes_ = 0;
+  uint32_t capacity_ : 24 = 0;
+  bool lent_ : 1 = false;
 };
 
 }  // namespace holdfast::node

@@ -126,6 +126,22 @@ TEST(FlatTable, RefusesAListpackWhoseIntegersAreTooLongAsText) {
   EXPECT_FALSE(FlatTable::of_pairs(pairs));
 }
 
+TEST(FlatTable, WideBoundsUseAllOfTheOffsets) {
+  FlatTable table;
+  FlatModel model;
+  const std::string value(120, 'v');
+  while (table.append(std::to_string(model.size()), value, FlatTable::kWide)) {
+    model.push_back({std::to_string(model.size()), value, std::nullopt});
+  }
+  ASSERT_GT(table.bytes().size(), UINT16_MAX);
+  table.erase(1);
+  model.erase(model.begin() + 1);
+  ASSERT_TRUE(table.set_value(400, value + value, FlatTable::kWide));
+  model[400] = {"401", value + value, std::nullopt};
+  EXPECT_EQ(elements_of(table.clone()), model);
+  EXPECT_FALSE(FlatTable().append("name", std::string(40'000, 'v'), FlatTable::kWide));
+}
+
 TEST(FlatTable, RefusesToExceedItsLimits) {
   FlatTable many;
   for (size_t i = 0; i < FlatTable::kMaxElements; ++i) ASSERT_TRUE(many.append(std::to_string(i)));
