@@ -7,7 +7,7 @@ import shutil
 import pytest
 
 from differential import Bare
-from harness import HOLDFAST, poll
+from harness import HOLDFAST, REDIS, Workspace, poll
 from newer_servers import newer_server
 from releases import RELEASES
 
@@ -143,3 +143,15 @@ def test_claims_and_trims_match_redis_on_primaries_and_replicas(space):
         poll(lambda step=step: all(copy.call("GET", "step") == ("$", b"%d" % step) for copy in copies), 20, "the replicas")
         assert state(copies[0]) == state(ours)
         assert state(copies[1]) == state(copies[2])
+
+
+def test_active_times_survive_a_reload_in_a_file_that_redis_7_0_can_load(space: Workspace) -> None:
+    node = space.node("node", 'save ""\nenable-debug-command yes\n')
+    for command in ("XADD s * f 1", "XGROUP CREATE s g 0", "XGROUP CREATECONSUMER s g never", "XREADGROUP GROUP g once STREAMS s >", "SET z 1"):
+        node.cli(*command.split())
+    before = node.cli("XINFO", "STREAM", "s", "FULL")
+    assert "active-time\n-1\n" in before
+    assert node.cli("DEBUG", "RELOAD").strip() == "OK"
+    assert node.cli("XINFO", "STREAM", "s", "FULL") == before
+    redis_7_0 = space.node("redis", "", "--dir", node.folder, kind=REDIS)
+    assert redis_7_0.cli("EXISTS", "s", "z").strip() == "2"

@@ -19,8 +19,8 @@
 // A released entry is pending without a consumer. Here it belongs to a consumer without a name, as XPENDING shows it.
 // That consumer's IDs are listed in the order of their release.
 //
-// After type 19, the part about producers may follow as the value of an auxiliary field. Other servers skip the field
-// in a file, and ignore it in a DUMP payload.
+// Two auxiliary fields may follow type 19: the part about producers, and then the active times of all consumers in the
+// order above. Other servers skip these fields in a file, and ignore them in a DUMP payload.
 //
 // Unless stated otherwise, IDs are two lengths, and counts are lengths.
 #include <algorithm>
@@ -38,6 +38,8 @@ namespace {
 
 // The opcode of an auxiliary field, and the field's name with its length.
 constexpr std::string_view kProducersField = "\xfa\x10stream-producers";
+constexpr std::string_view kActivityField = "\xfa\x0fstream-activity";
+constexpr size_t kTimeBytes = 8;
 
 bool read_id(RdbDecoder& in, StreamId& id) { return in.read_length(id.ms) && in.read_length(id.seq); }
 
@@ -62,7 +64,7 @@ class StreamReader {
   bool run(std::optional<Value>& value) {
     if (!read_blocks() || !read_header() || !read_groups()) return false;
     if (type_ >= rdb::kTypeStream4 && !read_producers()) return false;
-    if (type_ == rdb::kTypeStream2 && !read_producers_field()) return false;
+    if (type_ == rdb::kTypeStream2 && !(read_producers_field() && read_activity_field())) return false;
     value = Value::object(std::move(stream_));
     return true;
   }
@@ -77,12 +79,14 @@ class StreamReader {
   bool read_assigned(StreamGroup& group, StreamConsumer& consumer, const StreamGroup::Pending& pending, uint64_t count);
   bool read_released(StreamGroup& group, const StreamGroup::Pending& pending);
   bool read_producers_field();
+  bool read_activity_field();
   bool read_producers();
   bool read_producer(StreamProducers& producers);
 
   RdbDecoder& in_;
   const uint8_t type_;
   std::unique_ptr<StreamObject> stream_ = std::make_unique<StreamObject>();
+  std::vector<StreamConsumer*> consumers_;  // in the order of the file
 };
 
 bool StreamReader::read_blocks() {
@@ -175,6 +179,7 @@ bool StreamReader::read_consumer(StreamGroup& group, const StreamGroup::Pending&
   if (group.find_consumer(name) != nullptr) return in_.corrupt("Duplicate stream consumer detected");
   StreamConsumer& consumer = group.create_consumer(name, seen_ms);
   consumer.active_ms = type_ >= rdb::kTypeStream3 ? active_ms : seen_ms;
+  consumers_.push_back(&consumer);
   return read_assigned(group, consumer, pending, count);
 }
 
@@ -207,6 +212,14 @@ bool StreamReader::read_producers_field() {
   const uint64_t start = in_.offset();
   if (!read_producers()) return false;
   return in_.offset() - start == bytes || in_.corrupt("The producer state of a stream has the wrong length");
+}
+
+bool StreamReader::read_activity_field() {
+  if (!in_.skip_if_next(kActivityField)) return in_.ok();
+  uint64_t bytes = 0;
+  if (!in_.read_length(bytes)) return false;
+  if (bytes != consumers_.size() * kTimeBytes) return in_.corrupt("The active times of a stream have the wrong length");
+  return std::ranges::all_of(consumers_, [&](StreamConsumer* consumer) { return read_time(in_, consumer->active_ms); });
 }
 
 bool StreamReader::read_producers() {
@@ -321,6 +334,26 @@ SlicedWrite put_producers_field(RdbOutput& out, const StreamProducers& producers
   while (writing.resume()) co_await std::suspend_always();
 }
 
+// Writes nothing if each active time equals the seen time, which a reader assumes without this field.
+SlicedWrite put_activity_field(RdbOutput& out, const StreamObject& stream) {
+  std::vector<int64_t> times;
+  bool needed = false;
+  for (const auto& [group_name, group] : stream.groups()) {
+    for (const auto& [name, consumer] : group->consumers()) {
+      times.push_back(consumer->active_ms);
+      needed |= consumer->active_ms != consumer->seen_ms;
+      co_await std::suspend_always();
+    }
+  }
+  if (!needed) co_return;
+  out.put_bytes(kActivityField);
+  out.put_length(times.size() * kTimeBytes);
+  for (const int64_t time : times) {
+    out.put_little_endian(static_cast<uint64_t>(time), kTimeBytes);
+    co_await std::suspend_always();
+  }
+}
+
 RequiredFeatures stream_features(const Value& value) {
   const StreamProducers* producers = static_cast<const StreamObject&>(value.object()).producers();
   return {.producers = producers != nullptr && producers->has_state()};
@@ -370,9 +403,13 @@ SlicedWrite write_rdb_stream(RdbOutput& out, const Value& value, RdbDialect dial
     SlicedWrite writing = put_group(out, name, *group, type);
     while (writing.resume()) co_await std::suspend_always();
   }
-  if (stream.producers() == nullptr) co_return;
-  const auto put = type == rdb::kTypeStream4 ? put_producers : put_producers_field;
-  SlicedWrite writing = put(out, *stream.producers());
+  if (stream.producers() != nullptr) {
+    const auto put = type == rdb::kTypeStream4 ? put_producers : put_producers_field;
+    SlicedWrite writing = put(out, *stream.producers());
+    while (writing.resume()) co_await std::suspend_always();
+  }
+  if (type >= rdb::kTypeStream3) co_return;
+  SlicedWrite writing = put_activity_field(out, stream);
   while (writing.resume()) co_await std::suspend_always();
 }
 
