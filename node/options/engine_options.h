@@ -12,6 +12,8 @@
 
 namespace holdfast::node {
 
+enum class JsonDialect : uint8_t { redis, valkey };
+
 struct EngineOptions {
   bool rdb_compression = true;                 // of DUMP's payloads too
   RdbDialect rdb_dialect = RdbDialect::redis;  // the same
@@ -20,7 +22,7 @@ struct EngineOptions {
   bool lazyfree_server_del = false;  // overwritten values
   bool lazyfree_user_del = false;
   bool lazyfree_user_flush = false;
-  bool lazyfree_replica_flush = false;  // the old data set before a full sync's
+  bool lazyfree_replica_flush = false;  // a full sync loads without waiting until the old dataset is freed
   bool lazyfree_eviction = false;       // evicted keys are propagated as UNLINK instead of DEL
 
   int expire_effort = 1;       // 1 to 10
@@ -37,6 +39,7 @@ struct EngineOptions {
   EncodingLimits encodings;
   ProducerMemory producer_memory;  // of new streams
   BloomDefaults bloom;
+  JsonDialect json_dialect = JsonDialect::redis;  // for clients
   uint32_t hidden_types = 0;  // the ACL categories (command::Category) of the types that clients must not detect
 
   std::chrono::milliseconds busy_reply_threshold{5000};  // of a script; then other clients get BUSY

@@ -300,6 +300,10 @@ void add_memory_rows(Registry& r, NodeOptions& o) {
   r.custom<uint32_t>(
       "hide-types", o.engine.hidden_types, hidden_types_codec(), kMultiArgument | kGroupWide | kOwn,
       "Types whose commands are hidden from clients: json, bloom or both. Their keys are still loaded and replicated.");
+  r.enumeration<JsonDialect>(
+      "json-dialect", o.engine.json_dialect, {{"redis", JsonDialect::redis}, {"valkey", JsonDialect::valkey}},
+      kGroupWide | kOwn,
+      "Whether JSON commands behave like RedisJSON or like valkey-json, which Valkey GLIDE expects.");
   r.boolean("value-compression", o.value_compression, kGroupWide | kOwn,
             "Compress string values that are not written often. This saves memory, but makes reading them slower.");
   r.boolean("activerehashing", o.activerehashing, kMutable, "Use idle time to resize hash tables.");

@@ -81,6 +81,7 @@ constexpr std::string_view kExamples[] = {
     "JSON.ARRTRIM j? <path> 1 #", "JSON.ARRINDEX j? <path> <json> 0 #", "JSON.GET j? INDENT - <path> <path>",
     "JSON.MGET j? j? <path>", "JSON.TYPE j? <path>", "JSON.STRLEN j? <path>", "JSON.ARRLEN j? <path>",
     "JSON.OBJLEN j? <path>", "JSON.OBJKEYS j? <path>", "JSON.RESP j? <path>", "JSON.DEBUG MEMORY j? <path>",
+    "JSON.DEBUG FIELDS j? <path>", "JSON.DEBUG DEPTH j?",
     "COPY j? j? REPLACE", "PEXPIRE j? #",
     // Bloom filters
     "BF.RESERVE b? 0.1 2 EXPANSION #", "BF.RESERVE b? 0.001 # NONSCALING", "BF.ADD b? #", "BF.MADD b? a # # #",

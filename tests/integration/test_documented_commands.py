@@ -41,6 +41,7 @@ CLIENT_CALLS = [
 JSON_CALLS = [
     *each("JSON.SET j $ [0.5] {}", ["NX", "XX", *each("FPHA {}", ["FP16", "BF16", "FP32", "FP64"])]),
     "JSON.GET j INDENT ' ' NEWLINE ' ' SPACE ' ' NOESCAPE $", "JSON.DEBUG MEMORY j", "JSON.DEBUG HELP",
+    "JSON.DEBUG FIELDS j", "JSON.DEBUG DEPTH j",
     *each("JSON.{} j $", ["MGET", "DEL", "FORGET", "CLEAR", "TYPE", "OBJKEYS", "OBJLEN", "RESP"]),
     *each("JSON.{} j .number 2", ["MSET", "MERGE", "NUMINCRBY", "NUMMULTBY", "NUMPOWBY"]),
     *each("JSON.{} j .array", ["ARRLEN", "ARRPOP"]), *each("JSON.{} j .array 0 1", ["ARRAPPEND", "ARRINSERT", "ARRINDEX", "ARRTRIM"]),

@@ -1,5 +1,6 @@
 // The commands for JSON arrays.
 #include <algorithm>
+#include <string>
 #include <vector>
 
 #include "common/base/text.h"
@@ -13,7 +14,8 @@ namespace {
 
 constexpr std::string_view kNoArray = "ERR Path does not exist or not an array";
 constexpr std::string_view kBadIndex = "Couldn't parse as integer";
-constexpr ReplyRules kArrayWrite = {.accepts = has_kind<Kind::array>, .no_match = kNoArray};
+constexpr ReplyRules kArrayWrite = {
+    .accepts = has_kind<Kind::array>, .no_match = kNoArray, .valkey_wrong_type = kValkeyNoArray};
 
 // A negative index counts from the end. The result may lie outside the array.
 int64_t from_start(View array, int64_t index) { return index < 0 ? index + array.size() : index; }
@@ -24,8 +26,11 @@ Position nearest_element(View array, int64_t index) {
 }
 
 Result<> json_arrlen(Call& call) {
-  constexpr ReplyRules kRules = {
-      .accepts = has_kind<Kind::array>, .no_key = kNoKey, .no_match = kNoPath, .wrong_type = kNoArray};
+  constexpr ReplyRules kRules = {.accepts = has_kind<Kind::array>,
+                                 .no_key = kNoKey,
+                                 .no_match = kNoPath,
+                                 .wrong_type = kNoArray,
+                                 .valkey_wrong_type = kValkeyNoArray};
   return read_integers(call, kRules, &View::size);
 }
 
@@ -45,7 +50,8 @@ Result<> json_arrindex(Call& call) {
                                  .no_key = kNoPath,
                                  .legacy_no_key = kNoPath,
                                  .no_match = kNoPath,
-                                 .wrong_type = "WRONGTYPE wrong type of path value - expected array"};
+                                 .wrong_type = "WRONGTYPE wrong type of path value - expected array",
+                                 .valkey_wrong_type = kValkeyNoArray};
   if (call.argc() > 6) return wrong_arity(call);
   const auto start = call.argc() > 4 ? parse_int64(call.args[4]) : 0;
   const auto stop = call.argc() > 5 ? parse_int64(call.args[5]) : 0;
@@ -123,7 +129,9 @@ Result<> json_arrpop(Call& call) {
     if (auto fits = check_reply(call, *selection, size_of); !fits) return fits;
   }
   const auto write = [&](View array) { array.size() > 0 ? write_text(call.reply, popped(array)) : call.reply.null(); };
-  if (auto replied = reply_to_matches(call, *selection, kArrayWrite, write); !replied) return replied;
+  ReplyRules rules = kArrayWrite;
+  rules.valkey_prefers = has_elements;
+  if (auto replied = reply_to_matches(call, *selection, rules, write); !replied) return replied;
   const Targets targets = targets_of(selection->matches, has_elements);
   edit_targets(call, selection->place, targets, [&](Document& document, json::Location location) {
     document.erase(location, nearest_element(document.at(location), index));
@@ -144,8 +152,14 @@ KeptElements kept_elements(View array, int64_t start, int64_t stop) {
 }
 
 Result<> json_arrtrim(Call& call) {
-  const auto start = parse_int64(call.args[3]), stop = parse_int64(call.args[4]);
+  auto start = parse_int64(call.args[3]), stop = parse_int64(call.args[4]);
   if (!start || !stop) return refuse(kBadIndex);
+  if (answers_like_valkey(call) && std::min(*start, *stop) < 0) {
+    // valkey-json does not count from the end: a negative start is 0, and a negative stop keeps nothing.
+    start = *stop < 0 ? 1 : 0;
+    stop = std::max<int64_t>(*stop, 0);
+    call.rewrite({"JSON.ARRTRIM", call.args[1], call.args[2], std::to_string(*start), std::to_string(*stop)});
+  }
   const auto selection = select_to_write(call, call.args[2]);
   if (!selection) return std::unexpected(selection.error());
   const auto new_size = [&](View array) { return kept_elements(array, *start, *stop).count; };

@@ -1,4 +1,5 @@
 // The commands that remove values: JSON.DEL, JSON.FORGET and JSON.CLEAR.
+#include <algorithm>
 #include <iterator>
 
 #include "node/commands/json/dialect.h"
@@ -32,12 +33,16 @@ Result<> json_del(Call& call) {
   if (call.argc() > 3) return wrong_arity(call);
   if (call.keys.peek(call.db(), call.args[1]) == nullptr) {
     if (call.cells != nullptr) {
-      if (const auto path = parse_path(path_argument(call)); path && path->is_root()) call.cells->clear(call.args[1]);
+      if (const auto path = parse_path(call, path_argument(call)); path && path->is_root())
+        call.cells->clear(call.args[1]);
     }
     call.reply.integer(0);
     return {};
   }
   const auto selection = select_to_delete(call, path_argument(call));
+  if (!selection && answers_like_valkey(call) && !Path::parse(path_argument(call))) {
+    return call.reply.integer(0), Result<>();
+  }
   if (!selection) return std::unexpected(selection.error());
   Targets targets = targets_of(selection->matches);
   keep_outermost(targets);
@@ -53,20 +58,36 @@ bool can_be_cleared(View value) {
   return value.is_container() ? value.size() > 0 : value.is_number() && value.real() != 0;
 }
 
+bool can_be_cleared_in_valkey(View value) {
+  if (value.kind() == Kind::string) return !value.escaped().empty();
+  return value.kind() == Kind::boolean ? value.boolean() : can_be_cleared(value);
+}
+
+Document cleared_value(View value, bool like_valkey) {
+  if (value.is_container()) return Document::empty(value.kind());
+  if (value.kind() == Kind::string) return Document::string("");
+  if (value.kind() == Kind::boolean) return Document::boolean(false);
+  return like_valkey && value.kind() == Kind::real ? Document::real(0) : Document::integer(0);
+}
+
 Result<> json_clear(Call& call) {
   if (call.argc() > 3) return wrong_arity(call);
   const auto selection = select_to_write(call, path_argument(call));
   if (!selection) return std::unexpected(selection.error());
-  Targets targets = targets_of(selection->matches, can_be_cleared);
+  const bool valkey = answers_like_valkey(call);
+  Targets targets = targets_of(selection->matches, valkey ? can_be_cleared_in_valkey : can_be_cleared);
   keep_outermost(targets);
+  const bool differs_in_redis = valkey && std::ranges::any_of(targets, [](const Target& target) {
+                                  return !target.value.is_container() && target.value.kind() != Kind::integer;
+                                });
   RemovedValues removed(call);
   edit_targets(call, selection->place, targets, [&](Document& document, json::Location location) {
-    const View value = document.at(location);
-    const Document cleared = value.is_container() ? Document::empty(value.kind()) : Document::integer(0);
+    const Document cleared = cleared_value(document.at(location), valkey);
     removed.keep(document, location);
     document.replace(location, cleared.root());
     return true;
   });
+  if (differs_in_redis) propagate_as_sets(call, call.args[1], targets);
   if (!targets.empty()) notify_write(call, call.args[1]);
   call.reply.integer(std::ssize(targets));
   return {};

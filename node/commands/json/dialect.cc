@@ -1,5 +1,6 @@
 #include "node/commands/json/dialect.h"
 
+#include <algorithm>
 #include <string>
 
 #include "node/commands/support/arguments.h"
@@ -12,7 +13,8 @@ namespace holdfast::node::json_commands {
 namespace {
 
 CommandDialect dialect_of(const Call& call) {
-  return call.origin == Origin::client ? CommandDialect::redis_8 : call.node.replay_dialect();
+  if (call.origin != Origin::client) return call.node.replay_dialect();
+  return answers_like_valkey(call) ? CommandDialect::valkey : CommandDialect::redis_8;
 }
 
 void propagate_expiry(Call& call, std::string_view key) {
@@ -22,6 +24,10 @@ void propagate_expiry(Call& call, std::string_view key) {
 }
 
 }  // namespace
+
+bool answers_like_valkey(const Call& call) {
+  return call.node.config().json_dialect == JsonDialect::valkey && call.origin == Origin::client;
+}
 
 void replace_root(Call& call, std::string_view key, const Entry* old, json::View value) {
   const bool had_expiry = old != nullptr && old->has_expiry();
@@ -52,6 +58,26 @@ void propagate_as_set(Call& call, std::string_view key, std::string_view path, j
   call.node.effects().push(call.effect({"JSON.SET", key, path, text}));
   if (path == "$") propagate_expiry(call, key);
   call.no_propagation();
+}
+
+// Paths can repeat long names, so the whole document takes the place of the remaining values once that is cheaper.
+void propagate_as_sets(Call& call, std::string_view key, const Targets& targets) {
+  if (targets.empty() || !call.node.effects().wanted()) return;
+  const View root = **root_of(call.keys.find_raw(call.db(), key));
+  const size_t budget = std::max(json::text_size(root), json::kMaxPackedBytes);
+  size_t spent = 0;
+  for (const Target& target : targets) {
+    std::string path = "$";
+    View value = root;
+    for (const Position position : target.positions) {
+      const json::Child child = *value.children(position);
+      path += value.kind() == Kind::array ? fmt::format("[{}]", position) : fmt::format("[\"{}\"]", child.name);
+      value = child.value;
+    }
+    spent += key.size() + path.size();
+    if (spent > budget || !Path::parse(path)) return propagate_as_set(call, key, "$", root);
+    propagate_as_set(call, key, path, value);
+  }
 }
 
 }  // namespace holdfast::node::json_commands

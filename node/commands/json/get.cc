@@ -40,8 +40,8 @@ Result<> read_get_arguments(const Call& call, GetArguments& arguments) {
   return {};
 }
 
-Result<> print_path(TextReply& reply, View root, std::string_view text, bool always_array = false) {
-  const auto path = parse_path(text);
+Result<> print_path(const Call& call, TextReply& reply, View root, std::string_view text, bool always_array = false) {
+  const auto path = parse_path(call, text);
   if (!path) return std::unexpected(path.error());
   auto matches = find_matches(*path, root);
   if (!matches) return std::unexpected(matches.error());
@@ -52,10 +52,10 @@ Result<> print_path(TextReply& reply, View root, std::string_view text, bool alw
 
 // Prints an object with a member for each path. It parses the paths twice, because keeping all of their compiled regular
 // expressions could take far more memory than the request.
-Result<> print_paths(TextReply& reply, View root, std::span<const std::string_view> paths) {
+Result<> print_paths(const Call& call, TextReply& reply, View root, std::span<const std::string_view> paths) {
   bool has_jsonpath = false;
   for (size_t i = 0; i < paths.size() && !has_jsonpath; ++i) {
-    const auto path = parse_path(paths[i]);
+    const auto path = parse_path(call, paths[i]);
     if (!path) return std::unexpected(path.error());
     has_jsonpath = !path->is_legacy();
   }
@@ -64,7 +64,7 @@ Result<> print_paths(TextReply& reply, View root, std::span<const std::string_vi
   for (const std::string_view path : paths) {
     if (!seen.insert(path).second) continue;
     reply.begin_member(path);
-    if (auto printed = print_path(reply, root, path, has_jsonpath); !printed) return printed;
+    if (auto printed = print_path(call, reply, root, path, has_jsonpath); !printed) return printed;
   }
   return reply.close('}');
 }
@@ -81,20 +81,23 @@ Result<> json_get(Call& call) {
   const std::span paths(arguments.paths.data(), arguments.paths.size());
   TextReply reply(call, arguments.spacing);
   reply.begin_bulk(**root);
-  const auto printed = paths.size() == 1 ? print_path(reply, **root, paths[0]) : print_paths(reply, **root, paths);
+  const auto printed =
+      paths.size() == 1 ? print_path(call, reply, **root, paths[0]) : print_paths(call, reply, **root, paths);
   if (!printed) return reply.abandon(printed.error());
   reply.end_bulk();
   return {};
 }
 
-// As in RedisJSON, an invalid path gives null, like a missing key or another type.
+// As in RedisJSON, an invalid path gives null, like a missing key or another type. valkey-json refuses the type.
 Result<> json_mget(Call& call) {
   const auto keys = call.args.subspan(1, call.argc() - 2);
   const auto path = Path::parse(call.args.back());
   TextReply reply(call);
   call.reply.array(keys.size());
   for (const std::string_view key : keys) {
-    const std::optional<View> root = root_of(call.keys.read(call.db(), key)).value_or(std::nullopt);
+    const auto found = root_of(call.keys.read(call.db(), key));
+    if (!found && answers_like_valkey(call)) return reply.abandon(found.error());
+    const std::optional<View> root = found.value_or(std::nullopt);
     auto matches = root && path ? find_matches(*path, *root) : Matches();
     if (!matches) return reply.abandon(matches.error());
     if (!root || !path || (path->is_legacy() && matches->empty())) {

@@ -8,7 +8,6 @@
 #include "node/commands/json/replies.h"
 #include "node/commands/json/rows.h"
 #include "node/commands/json/targets.h"
-#include "node/engine/node.h"
 
 namespace holdfast::node::json_commands {
 namespace {
@@ -18,7 +17,9 @@ using json::Integer;
 enum class Operation : uint8_t { add, multiply, power };
 
 constexpr ReplyRules kNumberWrite = {.accepts = [](View value) { return value.is_number(); },
-                                     .no_match = "ERR Path does not exist or does not contains a number"};
+                                     .no_match = "ERR Path does not exist or does not contains a number",
+                                     .valkey_wrong_type = kValkeyNoNumber,
+                                     .valkey_reports_last = true};
 
 // Returns nothing if the result is not an integer of 128 bits.
 std::optional<Integer> integer_result(Operation operation, Integer a, Integer b) {
@@ -37,12 +38,13 @@ std::optional<Integer> integer_result(Operation operation, Integer a, Integer b)
 }
 
 // Two integers give an integer. It must fit into 64 bits with a sign, unless an operand is already beyond that range.
-Result<Document> calculate(Operation operation, View a, View b) {
+// Otherwise RedisJSON fails, and valkey-json calculates with doubles.
+Result<Document> calculate(const Call& call, Operation operation, View a, View b) {
   if (a.kind() == Kind::integer && b.kind() == Kind::integer) {
     const Integer highest = std::max(a.integer(), b.integer()) > INT64_MAX ? Integer{UINT64_MAX} : Integer{INT64_MAX};
     const auto result = integer_result(operation, a.integer(), b.integer());
-    if (!result || *result < INT64_MIN || *result > highest) return refuse("ERR numeric overflow");
-    return Document::integer(*result);
+    if (result && *result >= INT64_MIN && *result <= highest) return Document::integer(*result);
+    if (!answers_like_valkey(call)) return refuse("ERR numeric overflow");
   }
   const double x = a.real(), y = b.real();
   const double result = operation == Operation::add ? x + y : operation == Operation::multiply ? x * y : std::pow(x, y);
@@ -50,10 +52,10 @@ Result<Document> calculate(Operation operation, View a, View b) {
   return Document::real(result);
 }
 
-// RESP3 has an array of numbers for both kinds of path, and RESP2 has JSON text.
+// In RESP3, RedisJSON has an array of numbers for both kinds of path. All other replies are JSON text.
 template <class ResultOf>
 Result<> reply_with_numbers(Call& call, Selection& selection, const ResultOf& result_of) {
-  const bool resp3 = call.reply.protocol() == 3;
+  const bool resp3 = call.reply.protocol() == 3 && !answers_like_valkey(call);
   if (resp3 || selection.legacy) {
     selection.legacy = !resp3;
     const auto write = resp3 ? write_resp : write_text;
@@ -70,43 +72,23 @@ Result<> reply_with_numbers(Call& call, Selection& selection, const ResultOf& re
   return {};
 }
 
-// A replica's pow() may round differently, so the results are propagated with JSON.SET. Their paths can repeat long names,
-// so the whole document takes the place of the remaining results once that is cheaper.
-void propagate_results(Call& call, const Targets& targets) {
-  const std::string_view key = call.args[1];
-  const View root = **root_of(call.keys.find_raw(call.db(), key));
-  const size_t budget = std::max(json::text_size(root), json::kMaxPackedBytes);
-  size_t spent = 0;
-  for (const Target& target : targets) {
-    std::string path = "$";
-    View value = root;
-    for (const Position position : target.positions) {
-      const json::Child child = *value.children(position);
-      path += value.kind() == Kind::array ? fmt::format("[{}]", position) : fmt::format("[\"{}\"]", child.name);
-      value = child.value;
-    }
-    spent += key.size() + path.size();
-    if (spent > budget || !Path::parse(path)) return propagate_as_set(call, key, "$", root);
-    propagate_as_set(call, key, path, value);
-  }
-}
-
 Result<> change_numbers(Call& call, Operation operation) {
   auto selection = select_to_write(call, call.args[2]);
   if (!selection) return std::unexpected(selection.error());
   const Targets targets = targets_of(selection->matches, kNumberWrite.accepts);
   const auto operand = parse_value(call, call.args[3]);
   size_t memory = 0;
-  bool has_doubles = false;
+  bool needs_results = false;  // A replica's pow() may round differently, and it would refuse an overflow.
   for (const Target& target : targets) {
     if (!operand) return std::unexpected(operand.error());
     if (!operand->root().is_number()) return refuse("bad input number");
-    const auto result = calculate(operation, target.value, operand->root());
+    const auto result = calculate(call, operation, target.value, operand->root());
     if (!result) return std::unexpected(result.error());
     memory += result->root().memory_bytes();
-    has_doubles |= result->root().kind() == Kind::real;
+    const bool of_integers = target.value.kind() == Kind::integer && operand->root().kind() == Kind::integer;
+    needs_results |= result->root().kind() == Kind::real && (of_integers || operation == Operation::power);
   }
-  const auto result_of = [&](View old) { return *calculate(operation, old, operand->root()); };
+  const auto result_of = [&](View old) { return *calculate(call, operation, old, operand->root()); };
   const auto growth = [&] {
     int64_t bytes = 0;
     for (const Target& target : targets) bytes += text_bytes(result_of(target.value).root()) - text_bytes(target.value);
@@ -118,7 +100,7 @@ Result<> change_numbers(Call& call, Operation operation) {
     document.replace(location, result_of(document.at(location)).root());
     return true;
   });
-  if (operation == Operation::power && has_doubles && call.node.effects().wanted()) propagate_results(call, targets);
+  if (needs_results) propagate_as_sets(call, call.args[1], targets);
   if (!targets.empty()) notify_write(call, call.args[1]);
   return {};
 }

@@ -96,6 +96,23 @@ void write_resp(resp::Writer& reply, View value) {
   }
 }
 
+void write_valkey_resp(resp::Writer& reply, View value) {
+  const bool beyond_resp2 =
+      value.kind() == Kind::real || (value.kind() == Kind::integer && value.integer() > INT64_MAX);
+  if (beyond_resp2) return write_text(reply, value);
+  if (!value.is_container()) return write_resp(reply, value);
+  const bool object = value.kind() == Kind::object;
+  reply.array(1 + size_t{value.size()});
+  reply.simple(object ? "{" : "[");
+  for (const json::Child& child : value.children()) {
+    if (object) {
+      reply.array(2);
+      write_unescaped(reply, child.name);
+    }
+    write_valkey_resp(reply, child.value);
+  }
+}
+
 TextReply::TextReply(Call& call, json::Spacing spacing)
     : call_(call), out_(call.reply.buffer()), spacing_(spacing), reply_start_(out_.size()) {}
 

@@ -14,6 +14,8 @@ namespace holdfast::node::json_commands {
 void write_text(resp::Writer& reply, View value);
 // Writes a value with the types of RESP, as JSON.RESP does.
 void write_resp(resp::Writer& reply, View value);
+// Does the same as valkey-json, which has an array for each member, and no types of RESP3.
+void write_valkey_resp(resp::Writer& reply, View value);
 void write_unescaped(resp::Writer& reply, std::string_view escaped);
 
 // Prints bulk strings of JSON text straight into the reply's buffer, up to the limit on replies.

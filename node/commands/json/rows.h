@@ -2,6 +2,8 @@
 #pragma once
 
 #include "common/base/result.h"
+#include "node/commands/json/dialect.h"
+#include "node/commands/json/valkey_errors.h"
 #include "node/engine/call.h"
 
 namespace holdfast::node::json_commands {
@@ -10,7 +12,8 @@ using Handler = Result<> (*)(Call& call);
 
 template <Handler handler>
 void run_handler(Call& call) {
-  if (const Result<> done = handler(call); !done) call.reply.error(done.error().text);
+  const Result<> done = handler(call);
+  if (!done) call.reply.error(answers_like_valkey(call) ? valkey_error(done.error().text) : done.error().text);
 }
 
 // `since` is a version of RedisJSON.

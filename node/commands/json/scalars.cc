@@ -13,14 +13,19 @@ constexpr std::string_view kExpectedString = "WRONGTYPE wrong type of path value
 int64_t string_length(View string) { return static_cast<int64_t>(string.string_length()); }
 
 Result<> json_strlen(Call& call) {
-  constexpr ReplyRules kRules = {
-      .accepts = has_kind<Kind::string>, .no_key = kNoKey, .no_match = kNoPath, .wrong_type = kExpectedString};
+  constexpr ReplyRules kRules = {.accepts = has_kind<Kind::string>,
+                                 .no_key = kNoKey,
+                                 .no_match = kNoPath,
+                                 .wrong_type = kExpectedString,
+                                 .valkey_wrong_type = kValkeyNoString};
   return read_integers(call, kRules, string_length);
 }
 
 Result<> json_strappend(Call& call) {
   constexpr ReplyRules kRules = {.accepts = has_kind<Kind::string>,
-                                 .no_match = "ERR Path does not exist or not a string"};
+                                 .no_match = "ERR Path does not exist or not a string",
+                                 .valkey_wrong_type = kValkeyNoString,
+                                 .valkey_reports_last = true};
   if (call.argc() > 4) return wrong_arity(call);
   const auto selection = select_to_write(call, call.argc() == 4 ? call.args[2] : ".");
   if (!selection) return std::unexpected(selection.error());
@@ -47,8 +52,11 @@ Result<> json_strappend(Call& call) {
 
 Result<> json_toggle(Call& call) {
   constexpr ReplyRules kRules = {.accepts = has_kind<Kind::boolean>,
-                                 .no_match = "ERR Path does not exist or not a bool"};
-  const auto selection = select_to_write(call, call.args[2]);
+                                 .no_match = "ERR Path does not exist or not a bool",
+                                 .valkey_wrong_type = kValkeyNoBoolean,
+                                 .valkey_reports_last = true};
+  if (call.argc() > 3 || (call.argc() == 2 && !answers_like_valkey(call))) return wrong_arity(call);
+  const auto selection = select_to_write(call, path_argument(call));
   if (!selection) return std::unexpected(selection.error());
   const Targets targets = targets_of(selection->matches, kRules.accepts);
   const auto growth = [&] {
@@ -65,6 +73,7 @@ Result<> json_toggle(Call& call) {
     document.replace(location, Document::boolean(!document.at(location).boolean()).root());
     return true;
   });
+  if (call.argc() == 2) call.rewrite({"JSON.TOGGLE", call.args[1], "."});
   if (!targets.empty()) notify_write(call, call.args[1]);
   return {};
 }
@@ -72,7 +81,7 @@ Result<> json_toggle(Call& call) {
 constexpr CommandRow kScalarRows[] = {
     write_row<json_strappend>("json.strappend", -3, kGrows, kInserts),
     read_row<json_strlen>("json.strlen", -2),
-    write_row<json_toggle>("json.toggle", 3, kGrows, kUpdates, "2.0.0"),
+    write_row<json_toggle>("json.toggle", -2, kGrows, kUpdates, "2.0.0"),
 };
 
 constexpr std::string_view kScalarReference = R"(
@@ -82,7 +91,7 @@ json.strappend key [path] value
 json.strlen key [path]
   Returns the lengths of the strings at a path, in bytes
   O(N), where N is the number of values that the path visits
-json.toggle key path
+json.toggle key [path]
   Negates the booleans at a path
   O(N), where N is the number of values that the path visits
 )";

@@ -5,7 +5,9 @@
 
 #include "common/command/command_replies.h"
 #include "node/collections/opened.h"
+#include "node/commands/json/dialect.h"
 #include "node/commands/json/limits.h"
+#include "node/commands/json/valkey_errors.h"
 #include "node/json/json_object.h"
 #include "node/json/parser.h"
 #include "node/types/quick_hash.h"
@@ -13,14 +15,28 @@
 namespace holdfast::node::json_commands {
 namespace {
 
-Result<Selection> select_in(const Entry* entry, const Dict::Place& place, std::string_view text) {
+Result<Selection> select_in(const Call& call, const Entry* entry, const Dict::Place& place, std::string_view text) {
   const auto root = root_of(entry);
   if (!root) return std::unexpected(root.error());
-  const auto path = parse_path(text);
+  const auto path = parse_path(call, text);
   if (!path) return std::unexpected(path.error());
   auto matches = *root ? find_matches(*path, **root) : Matches();
   if (!matches) return std::unexpected(matches.error());
   return Selection{place, *root, path->is_legacy(), std::move(*matches)};
+}
+
+Result<View> value_for_valkey(const Selection& selection, const ReplyRules& rules) {
+  if (!selection.root) return refuse(rules.legacy_no_key.empty() ? "" : kValkeyNoKey);
+  const Matches& matches = selection.matches;
+  if (matches.empty()) return refuse(rules.valkey_null_without_match ? "" : kValkeyNoPath);
+  std::optional<View> accepted;
+  for (size_t i = 0; i < matches.size(); ++i) {
+    const View value = matches.value(rules.valkey_reports_last ? matches.size() - 1 - i : i);
+    if (!rules.accepts(value)) continue;
+    if (rules.valkey_prefers(value)) return value;
+    accepted = value;
+  }
+  return accepted ? Result<View>(*accepted) : refuse(rules.valkey_wrong_type);
 }
 
 }  // namespace
@@ -29,9 +45,9 @@ std::unexpected<Error> refuse(std::string_view error) { return std::unexpected(E
 
 std::unexpected<Error> wrong_arity(const Call& call) { return refuse(command::wrong_arity_error(call.command.name)); }
 
-Result<Path> parse_path(std::string_view text) {
+Result<Path> parse_path(const Call& call, std::string_view text) {
   auto path = Path::parse(text);
-  if (!path) path.error().text.insert(0, "ERR ");
+  if (!path) path.error().text.insert(0, answers_like_valkey(call) ? "SYNTAXERR " : "ERR ");
   return path;
 }
 
@@ -59,13 +75,13 @@ Result<std::optional<View>> root_of(const Entry* entry) {
 }
 
 Result<Selection> select_to_read(Call& call, std::string_view key, std::string_view path) {
-  return select_in(call.keys.read(call.db(), key), {}, path);
+  return select_in(call, call.keys.read(call.db(), key), {}, path);
 }
 
 Result<Selection> select_to_delete(Call& call, std::string_view path) {
   const Dict::Place place = call.keys.find_place(call.db(), call.args[1]);
   if (place.entry == nullptr) return refuse(kNoKey);
-  auto selection = select_in(place.entry, place, path);
+  auto selection = select_in(call, place.entry, place, path);
   if (selection) {
     if (const auto fits = check_targets(call, selection->matches); !fits) selection = std::unexpected(fits.error());
   }
@@ -81,6 +97,7 @@ Result<Selection> select_to_write(Call& call, std::string_view path) {
 }
 
 Result<View> reported_value(const Call& call, const Selection& selection, const ReplyRules& rules) {
+  if (answers_like_valkey(call)) return value_for_valkey(selection, rules);
   if (!selection.root) return refuse(selection.legacy ? rules.legacy_no_key : rules.no_key);
   const Matches& matches = selection.matches;
   if (call.command.spec->has(command::kWrite)) {

@@ -31,7 +31,7 @@ std::unexpected<Error> wrong_arity(const Call& call);
 inline std::string_view path_argument(const Call& call, size_t position = 2) {
   return position < call.argc() ? call.args[position] : ".";
 }
-Result<Path> parse_path(std::string_view text);
+Result<Path> parse_path(const Call& call, std::string_view text);
 Result<Document> parse_value(const Call& call, std::string_view text, uint32_t source = 0);
 // Parses the last of the arguments `key path value`, which begin at `position`.
 Result<Document> parse_assigned_value(const Call& call, size_t position = 1);
@@ -68,9 +68,15 @@ struct ReplyRules {
   std::string_view legacy_no_key = {};
   std::string_view no_match = {};
   std::string_view wrong_type = {};
+  // valkey-json skips values of the wrong type, and treats a missing key with either kind of path like `legacy_no_key`.
+  std::string_view valkey_wrong_type = {};
+  bool valkey_null_without_match = false;
+  bool valkey_reports_last = false;    // of several accepted values
+  Accepts valkey_prefers = any_value;  // among those
 };
 
 // Returns the value that a legacy path reports: the first match for a read, and the last accepted one for a write.
+// valkey-json has other rules.
 // Returns the error of `rules` if there is none, or if the key is missing.
 Result<View> reported_value(const Call& call, const Selection& selection, const ReplyRules& rules);
 

@@ -1,4 +1,5 @@
 // JSON.SET and JSON.MSET.
+#include <algorithm>
 #include <map>
 #include <utility>
 #include <vector>
@@ -92,12 +93,13 @@ Result<> json_set(Call& call) {
       return refuse("ERR value out of range for the FPHA type");
     *value = builder.finish();
   }
-  auto placement = find_placement(call, *root, call.args[2], options->condition);
+  auto placement = find_assignment(call, *root, call.args[2], options->condition);
   if (!placement) return std::unexpected(placement.error());
   size_t copied_bytes = 0;
   if (auto fits = prepare_to_store(call, *root, *placement, value->root(), copied_bytes); !fits) return fits;
   store(call, call.args[1], place, *placement, value->root());
-  placement->targets.empty() ? call.reply.null() : call.reply.ok();
+  if (placement->only_in_valkey) propagate_as_sets(call, call.args[1], placement->targets);
+  placement->targets.empty() && !placement->only_in_valkey ? call.reply.null() : call.reply.ok();
   return {};
 }
 
@@ -109,7 +111,7 @@ struct Assignment {
 };
 
 Result<> prepare(const Call& call, std::optional<View> root, Assignment& assignment, size_t& copied_bytes) {
-  auto placement = find_placement(call, root, assignment.path);
+  auto placement = find_assignment(call, root, assignment.path);
   if (!placement) return std::unexpected(placement.error());
   assignment.placement = std::move(*placement);
   return prepare_to_store(call, root, assignment.placement, assignment.value.root(), copied_bytes);
@@ -120,7 +122,7 @@ Result<> prepare(const Call& call, std::optional<View> root, Assignment& assignm
 Result<> rehearse(const Call& call, Document& document, std::span<Assignment* const> assignments,
                   size_t& copied_bytes) {
   struct Undo {
-    json::Location location;
+    json::OwnedLocation location;
     std::optional<Document> old_value;  // absent if a member was added
   };
   std::vector<Undo> undo;
@@ -138,17 +140,19 @@ Result<> rehearse(const Call& call, Document& document, std::span<Assignment* co
       if (!result) break;
     }
     for (const Target& target : placement.targets) {
-      if (placement.new_name) {
-        undo.push_back({target.location(), std::nullopt});
-        document.add(target.location(), *placement.new_name, assignment->value.root());
+      if (const auto old = placement.replaced_value(document, target.location())) {
+        const json::Location location(old->data(), old->size());
+        undo.push_back({*old, Document(document.at(location))});
+        document.replace(location, assignment->value.root());
       } else {
-        undo.push_back({target.location(), Document(document.at(target.location()))});
-        document.replace(target.location(), assignment->value.root());
+        undo.push_back({target.positions, std::nullopt});
+        document.add(target.location(), *placement.new_name, assignment->value.root());
       }
     }
   }
   for (; !undo.empty(); undo.pop_back()) {
-    const auto& [location, old_value] = undo.back();
+    const auto& [positions, old_value] = undo.back();
+    const json::Location location(positions.data(), positions.size());
     old_value ? document.replace(location, old_value->root())
               : document.erase(location, document.at(location).size() - 1);
   }
@@ -173,6 +177,16 @@ Result<> prepare_key(Call& call, std::span<Assignment* const> assignments, size_
   return result;
 }
 
+void store_all(Call& call, std::span<const Assignment> assignments) {
+  const bool by_results = std::ranges::any_of(assignments, &Placement::only_in_valkey, &Assignment::placement);
+  if (by_results) call.no_propagation();
+  for (const Assignment& assignment : assignments) {
+    const Dict::Place place = call.keys.find_place(call.db(), assignment.key);
+    store(call, assignment.key, place, assignment.placement, assignment.value.root());
+    if (by_results) propagate_as_sets(call, assignment.key, assignment.placement.targets);
+  }
+}
+
 Result<> json_mset(Call& call) {
   if (call.argc() % 3 != 1) return wrong_arity(call);
   std::vector<Assignment> assignments;
@@ -192,10 +206,7 @@ Result<> json_mset(Call& call) {
   }
   // The first store() may propagate the whole command, which a later DEL of an expired key would partly undo.
   for (const Assignment& assignment : assignments) call.keys.remove_kept(call.db(), assignment.key);
-  for (const Assignment& assignment : assignments) {
-    const Dict::Place place = call.keys.find_place(call.db(), assignment.key);
-    store(call, assignment.key, place, assignment.placement, assignment.value.root());
-  }
+  store_all(call, assignments);
   call.reply.ok();
   return {};
 }
