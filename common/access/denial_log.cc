@@ -32,7 +32,11 @@ void DenialLog::add(DenialEntry entry) {
   });
   if (alike != searched) {
     entry.count += alike->count;
+    entry.id = alike->id;
+    entry.created = alike->created;
     entries_.erase(alike);
+  } else {
+    entry.id = next_id_++;
   }
   entries_.push_front(std::move(entry));
   if (entries_.size() > limit_) entries_.resize(limit_);

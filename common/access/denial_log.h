@@ -18,7 +18,10 @@ struct DenialEntry {
   std::string user;
   std::string client;  // the client's line in CLIENT LIST
   int64_t count = 1;
-  Instant at;  // time of the latest denial
+  Instant at;                  // time of the latest denial
+  WallTime updated;            // the same, by the wall clock
+  WallTime created = updated;  // time of the first one
+  int64_t id = 0;              // set by add()
 };
 
 // Since the start, or the last CONFIG RESETSTAT; entries that the log has dropped count as well.
@@ -44,6 +47,7 @@ class DenialLog {
 
   size_t limit_ = 128;
   std::deque<DenialEntry> entries_;
+  int64_t next_id_ = 0;
   DenialCounts counts_;
 };
 

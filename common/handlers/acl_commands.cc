@@ -38,11 +38,12 @@ void write_selector(const access::Selector& selector, resp::Writer& reply) {
   }
 }
 
-void write_denial(const access::DenialEntry& entry, Instant now, resp::Writer& reply) {
-  reply.map(7);
+void write_denial(const access::DenialEntry& entry, const Server& server, resp::Writer& reply) {
+  const bool detailed = details_denials(server);
+  reply.map(detailed ? 10 : 7);
   reply.bulk("count");
   reply.integer(entry.count);
-  const auto age = std::chrono::duration_cast<Millis>(now - entry.at).count();
+  const auto age = std::chrono::duration_cast<Millis>(server.now() - entry.at).count();
   const std::pair<std::string_view, std::string_view> fields[] = {
       {"reason", entry.reason}, {"context", entry.context}, {"object", entry.object}, {"username", entry.user}};
   for (const auto& [name, value] : fields) {
@@ -53,6 +54,14 @@ void write_denial(const access::DenialEntry& entry, Instant now, resp::Writer& r
   reply.real(static_cast<double>(age) / 1000);
   reply.bulk("client-info");
   reply.bulk(entry.client);
+  if (!detailed) return;
+  const std::pair<std::string_view, int64_t> numbers[] = {{"entry-id", entry.id},
+                                                          {"timestamp-created", to_unix_ms(entry.created)},
+                                                          {"timestamp-last-updated", to_unix_ms(entry.updated)}};
+  for (const auto& [name, value] : numbers) {
+    reply.bulk(name);
+    reply.integer(value);
+  }
 }
 
 bool has_file(CommandContext& context) {
@@ -189,7 +198,7 @@ void acl_log_command(CommandContext& context) {
   const auto& entries = context.server.denials.entries();
   const size_t count = std::min(entries.size(), static_cast<size_t>(most));
   context.reply.array(count);
-  for (size_t i = 0; i < count; ++i) write_denial(entries[i], context.server.now(), context.reply);
+  for (size_t i = 0; i < count; ++i) write_denial(entries[i], context.server, context.reply);
 }
 
 void acl_save_command(CommandContext& context) {
@@ -225,18 +234,19 @@ void acl_dryrun_command(CommandContext& context) {
   const access::Catalog::Command* command = named_command(context, words);
   if (command == nullptr) return;
   const access::Verdict verdict = user->check(*command, words, context.session.db);
+  const std::string who = details_denials(context.server) ? "User " + user->name() : "This user";
   switch (verdict.denial) {
     case access::Denial::none:
       return context.reply.ok();
     case access::Denial::command:
-      return context.reply.bulk(fmt::format("This user has no permissions to run the '{}' command", command->name));
+      return context.reply.bulk(fmt::format("{} has no permissions to run the '{}' command", who, command->name));
     case access::Denial::database:
-      return context.reply.bulk("This user has no permissions to access the database");
+      return context.reply.bulk(who + " has no permissions to access the database");
     case access::Denial::key:
-      return context.reply.bulk(fmt::format("This user has no permissions to access the '{}' key", words[verdict.at]));
+      return context.reply.bulk(fmt::format("{} has no permissions to access the '{}' key", who, words[verdict.at]));
     case access::Denial::channel:
       return context.reply.bulk(
-          fmt::format("This user has no permissions to access the '{}' channel", words[verdict.at]));
+          fmt::format("{} has no permissions to access the '{}' channel", who, words[verdict.at]));
   }
 }
 

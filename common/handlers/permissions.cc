@@ -43,11 +43,25 @@ access::Denial refused(Server& server, const Session& session, int db, int id, s
                       .object = verdict.at == 0 ? command.name : std::string(args[verdict.at]),
                       .user = user->name(),
                       .client = client_line(server, session),
-                      .at = server.now()});
+                      .at = server.now(),
+                      .updated = server.clock().wall_now()});
   return verdict.denial;
 }
 
-std::optional<std::string> denial_error(const Server& server, access::Denial denial, int id) {
+// Returns the wording of Redis 7.2 and later, without an error code.
+std::string denial_text(const Server& server, const Session& session, access::Denial denial, int id) {
+  constexpr std::string_view kObjects[] = {"", "", "database", "a key", "a channel"};
+  if (denial != access::Denial::command) {
+    return fmt::format("No permissions to access {}", kObjects[static_cast<size_t>(denial)]);
+  }
+  return fmt::format("User {} has no permissions to run the '{}' command", session.user_name(),
+                     server.users.catalog().of(id).name);
+}
+
+std::optional<std::string> denial_error(const Server& server, const Session& session, access::Denial denial, int id) {
+  if (denial != access::Denial::none && details_denials(server)) {
+    return "NOPERM " + denial_text(server, session, denial, id);
+  }
   switch (denial) {
     case access::Denial::none:
       return std::nullopt;
@@ -68,12 +82,12 @@ std::optional<std::string> denial_error(const Server& server, access::Denial den
 
 std::optional<std::string> refusal_by_user(Server& server, const Session& session, int id,
                                            std::span<const std::string_view> args) {
-  return denial_error(server, refused(server, session, session.db, id, args, "toplevel"), id);
+  return denial_error(server, session, refused(server, session, session.db, id, args, "toplevel"), id);
 }
 
 std::optional<std::string> refusal_in_multi(Server& server, const Session& session, int db, int id,
                                             std::span<const std::string_view> args) {
-  return denial_error(server, refused(server, session, db, id, args, "multi"), id);
+  return denial_error(server, session, refused(server, session, db, id, args, "multi"), id);
 }
 
 std::optional<std::string> refusal_in_exec(Server& server, const Session& session, int id,
@@ -98,6 +112,7 @@ std::optional<std::string> refusal_in_script(Server& server, const Session& sess
                                            "publish to the channel mentioned in the command"};
   const access::Denial denial = refused(server, session, db, id, args, "lua");
   if (denial == access::Denial::none) return std::nullopt;
+  if (details_denials(server)) return "ERR ACL failure in script: " + denial_text(server, session, denial, id);
   return fmt::format("ERR The user executing the script can't {}", kReasons[static_cast<size_t>(denial)]);
 }
 
@@ -117,7 +132,8 @@ void log_failed_login(Server& server, const Session& session, std::string_view c
                       .object = std::string(command),
                       .user = std::string(user),
                       .client = client_line(server, session),
-                      .at = server.now()});
+                      .at = server.now(),
+                      .updated = server.clock().wall_now()});
 }
 
 void drop_clients_of_removed(Server& server, Session& me) {

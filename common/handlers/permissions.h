@@ -15,6 +15,9 @@ namespace holdfast::server {
 // Returns whether this client's user has restrictions. If not, the checks below can be skipped.
 inline bool restricted(const Session& session) { return session.user != nullptr && !session.user->unrestricted(); }
 
+// Returns whether errors and ACL LOG are those of Redis 7.2 and later, which name the user and add IDs and timestamps.
+inline bool details_denials(const Server& server) { return server.settings.answers_as >= 0x070200; }
+
 // Returns why this client may not run this request, or nullopt if it may. `id` is that of the row (CommandInfo).
 // Records a refusal in ACL LOG.
 std::optional<std::string> refusal_by_user(Server& server, const Session& session, int id,

@@ -350,7 +350,13 @@ void Connection::resume() {
   turn_.resume_soon(*this);
 }
 
+void Connection::withhold_output(bool on) {
+  withheld_ = on && !closing;
+  if (!withheld_) turn_.flush_soon(*this);
+}
+
 void Connection::close_after_reply() {
+  withheld_ = false;
   closing = true;
   close_when_sent_ = true;
   turn_.flush_soon(*this);
@@ -386,7 +392,7 @@ void Connection::tend() {
   if (input_ended_ && stands_still()) drop();
   check_output_limit();
   // A client whose reply waits for the disk or the voters is not idle, unless it has stopped reading.
-  if (waits_at_gate() && !socket_.waits_writable()) last_interaction = server_.now();
+  if ((waits_at_gate() || withheld_) && !socket_.waits_writable()) last_interaction = server_.now();
   const Nanos idle = server_.now() - last_interaction;
   input_.tend(idle);
   if (link_ != nullptr) link_->tend(idle);
@@ -519,7 +525,8 @@ void Connection::make_block_if_full() {
 
 // Returns false if nothing may be sent now.
 bool Connection::prepare_sending() {
-  if (in_request_) return false;  // its command serves others meanwhile: finish_batch() comes back to this
+  // A command in progress may serve others meanwhile. finish_batch() comes back to this.
+  if (in_request_ || withheld_) return false;
   if (!replying) place_long_parts();
   if (link_ != nullptr && !leaving) [[unlikely]] {
     if (replying) return false;

@@ -84,6 +84,7 @@ class Connection final : public Session, private net::StreamEvents {
   void drop() override;
   bool may_have_left() const override;
   void resume() override;
+  void withhold_output(bool on) override;
   void set_output_source(OutputSource* source) override;
   bool reply_too_long() override;
   void keep_message(size_t begin) override;
@@ -186,7 +187,8 @@ class Connection final : public Session, private net::StreamEvents {
   Instant soft_limit_since_{};
   bool over_soft_limit_ = false;
 
-  bool in_request_ = false, event_missed_ = false;
+  bool in_request_ = false, withheld_ = false;  // adjacent, so that one instruction tests both
+  bool event_missed_ = false;
   bool held_ = false;  // suspended with a request that must be handed over again
   bool close_when_sent_ = false, input_ended_ = false;
 };

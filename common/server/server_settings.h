@@ -29,6 +29,7 @@ struct ServerSettings {
   Seconds idle_timeout{0};  // 0: never
   int tcp_keepalive_seconds = 300;
   bool protected_mode = true;
+  int answers_as = 0x070000;  // the version_number() of the Redis whose replies clients get
   int64_t max_bulk_bytes = 512 * 1024 * 1024;
   uint64_t max_query_bytes = 1024 * 1024 * 1024;
   Nanos max_turn_interval{0};  // see TurnPacer; 0 disables it

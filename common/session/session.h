@@ -103,6 +103,8 @@ class Session {
   // Executes no further request of this client until resume(). (Commands with a late answer, CLIENT PAUSE.)
   virtual void suspend() { suspended = true; }
   virtual void resume() { suspended = false; }
+  // Sends nothing while `on`, unless the client is to be closed after its reply.
+  virtual void withhold_output(bool on) { (void)on; }
   // Serves the client from `source` once its own output is sent; null ends that. The source outlives the session or is
   // taken away first.
   virtual void set_output_source(OutputSource* source) { (void)source; }

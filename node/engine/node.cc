@@ -17,6 +17,7 @@
 #include "node/engine/debug_switches.h"
 #include "node/engine/evictor.h"
 #include "node/engine/execution_unit.h"
+#include "node/engine/flush_waits.h"
 #include "node/engine/foreign_migrations.h"
 #include "node/engine/hot_keys.h"
 #include "node/engine/libraries.h"
@@ -64,6 +65,7 @@ Node::Node(int databases, NodeConfig config, CommandTable table, Parts parts)
       local_expiries_(std::make_unique<LocalExpiries>()),
       invalidations_(std::make_unique<Invalidations>(keys_, parts.random)),
       libraries_(std::make_unique<Libraries>(parts.clock, parts.random, config_.script_memory_limit)),
+      flush_waits_(std::make_unique<FlushWaits>(*this)),
       lost_slots_(std::make_unique<LostSlots>(*this)),
       foreign_migrations_(std::make_unique<ForeignMigrations>(*this)),
       compaction_(std::make_unique<CompactionState>()),
@@ -493,7 +495,10 @@ std::string Node::client_flags(const server::Session& session) const {
 void Node::configure(const NodeConfig& config) {
   const bool limit_changed = config_.max_memory_bytes != config.max_memory_bytes;
   config_ = config;
-  if (server_ != nullptr) admission_->update_hidden_commands();
+  if (server_ != nullptr) {
+    server_->settings.answers_as = config_.answers_as;
+    admission_->update_hidden_commands();
+  }
   keys_.set_lazy_free({.expired = config_.lazyfree_expire, .overwritten = config_.lazyfree_server_del});
   keys_.set_access_rules(config_.access);
   watch_keys(publishes_of_keys());

@@ -50,6 +50,7 @@ class Invalidations;
 class Libraries;
 class LinkControl;
 class LocalExpiries;
+class FlushWaits;
 class LostSlots;
 class MemoryAnalyses;
 class MigrationPeers;
@@ -186,6 +187,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   LocalExpiries& local_expiries() { return *local_expiries_; }
   Invalidations& invalidations() { return *invalidations_; }
   Libraries& libraries() { return *libraries_; }
+  FlushWaits& flush_waits() { return *flush_waits_; }
   LostSlots& lost_slots() { return *lost_slots_; }
   MemoryAnalyses& memory_analyses() { return *memory_analyses_; }
   ForeignMigrations& foreign_migrations() { return *foreign_migrations_; }
@@ -308,6 +310,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   std::unique_ptr<LocalExpiries> local_expiries_;
   std::unique_ptr<Invalidations> invalidations_;
   std::unique_ptr<Libraries> libraries_;
+  std::unique_ptr<FlushWaits> flush_waits_;
   std::unique_ptr<LostSlots> lost_slots_;
   std::unique_ptr<ForeignMigrations> foreign_migrations_;
   std::unique_ptr<scripting::ScriptCache> scripts_;

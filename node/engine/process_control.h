@@ -66,7 +66,7 @@ class ProcessControl {
   virtual ProcessFacts facts() const = 0;
   // Returns the bytes allocated now: exact, and cheap enough for every request.
   virtual uint64_t used_memory() const = 0;
-  // Calls Blocking::end_overdue() at this time, or at the earliest of those asked for.
+  // Calls Blocking::end_overdue() and FlushWaits::poll() at this time, or at the earliest of those asked for.
   virtual void wake_at(Instant due) = 0;
   // Calls `work` from the event loop, after what is ready now.
   virtual void run_soon(std::function<void()> work) = 0;

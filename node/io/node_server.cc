@@ -13,6 +13,7 @@
 #include "common/base/text.h"
 #include "common/base/version.h"
 #include "common/config/exit_code.h"
+#include "common/config/open_access.h"
 #include "common/handlers/renamed_commands.h"
 #include "common/hello/hello.h"
 #include "common/hello/node_notice.h"
@@ -195,6 +196,7 @@ Result<> NodeServer::run() {
   replication_.role().start(options_.replicaof);
   persistence_.seal().attach(replication_.member_file());
   if (auto listening = listen(); !listening) return listening;
+  warn_if_open();
   if (auto started = start_http(); !started) return started;
   // Write the pid file only now, so that a node that fails to start does not replace the file of a running one.
   write_pid_file();
@@ -560,6 +562,7 @@ void NodeServer::tick() {
   if (node_.invalidations().must_tidy()) background_.want(tracked_keys_, kTidyingShare);
   if (const double share = node_.script_garbage_share(); share > 0) background_.want(script_garbage_, share);
   if (node_.memory_analyses().any()) background_.want(analyses_, MemoryAnalyses::kShare);
+  warn_if_open();
   check_resync();
   links_.tick();
   settings_.tick();
@@ -621,6 +624,13 @@ void NodeServer::wait_for_signals() {
     request.failover = has(config::ShutdownFlag::failover);
     process_.shutdown_by_signal(request);
   });
+}
+
+// Many commands can open the node, and so can replicated settings, so each tick checks the result.
+void NodeServer::warn_if_open() {
+  auto warning = config::open_access_warning(options_, server_.users);
+  if (warning && warning != open_warning_) log::warning("{}", *warning);
+  open_warning_ = std::move(warning);
 }
 
 void NodeServer::log_ready() const {

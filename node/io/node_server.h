@@ -89,6 +89,7 @@ class NodeServer {
   void watch_password_files();
   void start_ticking();
   void tick();
+  void warn_if_open();
   void end_turn();
   void start_publishing();
   void wait_for_signals();
@@ -141,7 +142,8 @@ class NodeServer {
   bool started_ = false;
   bool awaits_resync_ = false;  // damaged files were set aside, and the node has yet to get its data back
   bool has_pid_file_ = false;
-  bool http_waits_ = false;  // the HTTP server could not start for lack of a thread
+  std::optional<std::string> open_warning_;  // while it applies, and has been logged
+  bool http_waits_ = false;                  // the HTTP server could not start for lack of a thread
   bool interrupted_ = false;
   bool few_clients_fit_ = false;  // beside the cluster's links
   FactsPublisher publisher_{{options_, node_, replication_, persistence_, snapshots_, tls_}};

@@ -53,6 +53,7 @@ void ExpiryQueue::add(Item item) {
   Block& block = at->second;
   if (block.size() == block.capacity()) refit(block, block.size() + 2);
   block.insert(std::upper_bound(block.begin(), block.end(), item), item);
+  ++size_;
   if (block.size() >= kMaxItems) split(at);
 }
 
@@ -63,6 +64,7 @@ void ExpiryQueue::remove(Item item) {
   const auto found = std::lower_bound(block.begin(), block.end(), item);
   HOLDFAST_ASSERT(found != block.end() && *found == item);
   block.erase(found);
+  --size_;
   if (block.empty()) return drop(at);
   if (block.size() * 2 + 2 > block.capacity()) return;
   const auto next = std::next(at);

@@ -30,6 +30,7 @@ class ExpiryQueue {
   };
 
   bool empty() const { return blocks_.empty(); }
+  size_t size() const { return size_; }
   const Item& front() const { return blocks_.begin()->second.front(); }
   // Returns whether the first item's time is before `now_ms`.
   bool due(int64_t now_ms) const { return !empty() && front().expires_ms < now_ms; }
@@ -43,10 +44,6 @@ class ExpiryQueue {
     // Add first, so that a queue of one item keeps its block.
     if (to_ms != kNoExpiry) add({to_ms, hash});
     if (from_ms != kNoExpiry) remove({from_ms, hash});
-  }
-  void clear() {
-    blocks_.clear();
-    bytes_ = 0;
   }
   // Does a step of compaction from `cursor.at` and `cursor.beside` on. Returns false after the last block.
   bool compact(CompactionCursor& cursor, Compaction& work);
@@ -66,7 +63,7 @@ class ExpiryQueue {
   void drop(Blocks::iterator at);
 
   Blocks blocks_;
-  size_t bytes_ = 0;
+  size_t size_ = 0, bytes_ = 0;
 };
 
 }  // namespace holdfast::node

@@ -676,12 +676,16 @@ size_t Keyspace::flush(int db, Free how) {
     gone += keys;
     database.expire_cursor = database.sample_cursor = database.compact_cursor = 0;
     database.unfinished.clear();
-    database.expiring_elements.clear();
-    database.producers.clear();
+    OtherGarbage queues{.bytes = database.expiring_elements.memory_bytes()};
+    if (!database.expiring_elements.empty() || !database.producers.empty()) {
+      queues.content = std::make_shared<std::pair<ExpiryQueue, ProducerQueue>>(
+          std::exchange(database.expiring_elements, {}), std::exchange(database.producers, {}));
+    }
     database.json_keys = database.bloom_keys = database.stream_keys = 0;
     database.average_ttl_ms = 0;
     database.dict.surrender();
     if (how == Free::lazily && reclaimer_ != nullptr && worth_reclaiming(database.dict)) {
+      if (queues.content != nullptr) reclaimer_->reclaim(std::move(queues), 0);
       reclaimer_->reclaim(Dict(std::move(database.dict)), keys);
     } else {
       database.dict.clear();

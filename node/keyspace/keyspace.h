@@ -266,6 +266,8 @@ class Keyspace final : public DataSource, public DataLoader {
   // Returns the bytes of keys, values, expiries and the table, in the allocator's size classes. O(1).
   size_t memory_bytes(int db) const { return databases_[db].dict.memory_bytes(); }
   size_t index_bytes(int db) const { return databases_[db].dict.index_bytes(); }  // of the table alone
+  // Returns the number of hashes that have a field with an expiry.
+  size_t keys_with_expiring_elements(int db) const { return databases_[db].expiring_elements.size(); }
   bool has_streams(int db) const { return databases_[db].stream_keys > 0; }
   // Changes since the start; never falls.
   int64_t changes() const { return changes_; }

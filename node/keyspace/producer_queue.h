@@ -23,7 +23,6 @@ class ProducerQueue {
     if (from_ms != Object::kNoProducers) queue_.erase({from_ms, std::string(key)});
     if (to_ms != Object::kNoProducers) queue_.emplace(to_ms, key);
   }
-  void clear() { queue_.clear(); }
 
  private:
   std::set<std::pair<int64_t, std::string>> queue_;

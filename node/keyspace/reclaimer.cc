@@ -1,6 +1,7 @@
 #include "node/keyspace/reclaimer.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace holdfast::node {
 
@@ -13,6 +14,13 @@ size_t bytes_of(const Garbage& garbage) {
     size_t operator()(const OtherGarbage& other) const { return other.bytes; }
   };
   return std::visit(Bytes(), garbage);
+}
+
+PendingGarbage::PendingGarbage(Reclaimer* reclaimer) {
+  if (reclaimer == nullptr || reclaimer->pending_bytes() + reclaimer->pending_objects() == 0) return;
+  OtherGarbage last{.content = std::make_shared<char>()};
+  last_ = last.content;
+  reclaimer->reclaim(std::move(last), 0);
 }
 
 size_t free_effort(const Entry& entry) {

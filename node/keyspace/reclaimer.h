@@ -28,13 +28,23 @@ size_t bytes_of(const Garbage& garbage);
 class Reclaimer {
  public:
   virtual ~Reclaimer() = default;
-  // Takes over `garbage` and frees it later. `objects` is the number of keys or values in it, for the counters.
+  // Takes over `garbage` and frees it later, after what it took before. `objects` is the number of keys or values in it, for the counters.
   virtual void reclaim(Garbage garbage, size_t objects) = 0;
   virtual uint64_t pending_objects() const = 0;
   // Returns how much of the memory in use will soon be free.
   virtual uint64_t pending_bytes() const = 0;
   virtual uint64_t freed_objects() const = 0;
   virtual void reset_freed_objects() = 0;
+};
+
+// Tells when a reclaimer has freed all that it had been given before this object was made.
+class PendingGarbage {
+ public:
+  explicit PendingGarbage(Reclaimer* reclaimer);  // null: nothing is pending
+  bool freed() const { return last_.expired(); }
+
+ private:
+  std::weak_ptr<void> last_;  // a piece of garbage that was queued after the others
 };
 
 // Returns roughly what freeing an entry costs, in units of freeing a small block. For a collection: its number of

@@ -1,6 +1,7 @@
 """A password or a list of members either works as the operator meant it, or causes a warning."""
 
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -117,3 +118,18 @@ def test_members_in_another_notation_are_reported(space: Workspace, role: str) -
 ], ids=["members", "sentinels", "two ports"])
 def test_a_list_in_place_of_a_host_is_reported(space: Workspace, role: str, conf: str) -> None:
     assert "is not a host" in warnings(command(space, role, conf))
+
+
+@pytest.mark.parametrize("conf, warns", [("protected-mode no\n", False), ("aclfile {}\n", True)], ids=["loopback", "empty-aclfile"])
+def test_a_node_without_a_password_warns_if_that_looks_like_a_mistake(space: Workspace, tmp_path: Path, conf: str, warns: bool) -> None:
+    (tmp_path / "users.acl").touch()
+    node = space.node("node", "bind 127.0.0.1\n" + conf.format(tmp_path / "users.acl"))
+    assert ("does not require authentication" in node.log()) == warns
+
+
+def test_a_node_warns_when_a_command_opens_it(space: Workspace, tmp_path: Path) -> None:
+    (tmp_path / "users.acl").write_text("user default on >secret ~* +@all\n")
+    node = space.node("node", f"aclfile {tmp_path / 'users.acl'}\n", password="secret")
+    assert "does not require authentication" not in node.log()
+    node.cli("ACL", "SETUSER", "default", "nopass")
+    node.wait_log("does not require authentication")

@@ -58,3 +58,23 @@ def test_only_the_files_of_a_newer_server_cause_advice(space: Workspace, appendo
     node = space.node("node")
     node.wait_log("Done loading RDB")
     assert (f"set 'redis-version {writer}" in node.log()) == bool(writer)
+
+
+def test_denials_and_the_keyspace_line_are_those_of_redis_8(space: Workspace) -> None:
+    def observe(node: Server) -> list:
+        with PlainClient(node.port) as admin, PlainClient(node.port) as app:
+            assert admin("ACL SETUSER app on nopass ~a &a +get +publish +eval") == app("AUTH app any") == "OK"
+            seen = []
+            for words in (["SET", "a", "1"], ["GET", "b"], ["PUBLISH", "b", "1"], ["GET", "b"]):
+                seen += [app(*words), admin("ACL", "DRYRUN", "app", *words), app("EVAL", "return redis.call(unpack(ARGV))", "0", *words)]
+            entries = [dict(zip(entry[::2], entry[1::2])) for entry in admin("ACL LOG")]
+            assert all(0 < entry["timestamp-created"] <= entry["timestamp-last-updated"] for entry in entries)
+            seen += [(list(entry), entry["entry-id"], entry["count"]) for entry in entries]
+            for command in ("HSETEX h EX 100 FIELDS 2 a 1 b 2", "HSETEX i EX 100 FIELDS 1 a 1", "DEL i", "SET n inf",
+                            "INCREX n BYFLOAT 1 SATURATE"):
+                seen.append(admin(command))
+            return [*seen, admin("INFO keyspace")]
+
+    theirs = observe(space.node("redis", CONF, argv0=newer_server("redis=8.8.0")))
+    ours = observe(space.node("node", CONF + "redis-version 8.8.0\n"))
+    assert ours == theirs

@@ -7,9 +7,11 @@
 #include "common/base/text.h"
 #include "node/commands/support/arguments.h"
 #include "node/commands/support/scan_options.h"
+#include "node/engine/flush_waits.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
 #include "node/engine/read_escort.h"
+#include "node/engine/running_script.h"
 #include "node/engine/visible_keys.h"
 
 namespace holdfast::node {
@@ -112,28 +114,25 @@ void finish_flush_at_site(Call& call) {
   call.reply.ok();
 }
 
-void flushdb(Call& call) {
+// The reclaimer frees the keys in either mode, so that other clients never wait. `db` is -1 for all databases.
+void flush_databases(Call& call, int db) {
   const auto how = read_flush_mode(call);
   if (!how) return;
   if (call.cells != nullptr) return finish_flush_at_site(call);
-  call.keys.flush(call.db(), *how);
-  call.force_propagation();
-  if (call.origin != Origin::log) call.node.role_control().flushed(false);
-  call.reply.ok();
-}
-
-void flushall(Call& call) {
-  const auto how = read_flush_mode(call);
-  if (!how) return;
-  if (call.cells != nullptr) return finish_flush_at_site(call);
-  call.keys.flush(-1, *how);
+  call.keys.flush(db, Keyspace::Free::lazily);
   call.force_propagation();
   if (call.origin != Origin::log) {
-    call.node.role_control().flushed(true);
-    call.node.persistence().flushed_all();
+    call.node.role_control().flushed(db < 0);
+    if (db < 0) call.node.persistence().flushed_all();
   }
   call.reply.ok();
+  if (*how == Keyspace::Free::lazily || call.origin != Origin::client) return;
+  const RunningScript* script = call.node.running_script();
+  call.node.flush_waits().begin(script != nullptr ? script->client() : call.session);
 }
+
+void flushdb(Call& call) { flush_databases(call, call.db()); }
+void flushall(Call& call) { flush_databases(call, -1); }
 
 using namespace command;  // flags
 

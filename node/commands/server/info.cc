@@ -426,14 +426,18 @@ void latencystats_section(InfoWriter& out, Node& node) {
 }
 
 void keyspace_section(InfoWriter& out, Node& node) {
+  constexpr int kCountsExpiringHashes = 0x070400;
   out.heading("Keyspace");
   const Keyspace& keys = node.keys();
   const VisibleKeys visible(node);
   for (int db = 0; db < keys.database_count(); ++db) {
     const size_t count = visible.key_count(db);
     if (count == 0) continue;
-    out.field(fmt::format("db{}", db),
-              fmt::format("keys={},expires={},avg_ttl={}", count, visible.expire_count(db), keys.average_ttl_ms(db)));
+    auto line = fmt::format("keys={},expires={},avg_ttl={}", count, visible.expire_count(db), keys.average_ttl_ms(db));
+    if (node.config().answers_as >= kCountsExpiringHashes) {
+      line += fmt::format(",subexpiry={}", keys.keys_with_expiring_elements(db));
+    }
+    out.field(fmt::format("db{}", db), line);
   }
 }
 

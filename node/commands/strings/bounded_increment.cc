@@ -173,6 +173,7 @@ void increase(Call& call, const IncrexOptions& options) {
     Value::Scratch scratch;
     const auto parsed = Kind::parse(entry->bytes(scratch));
     if (!parsed) return call.reply.error(Kind::kWrong);
+    if (std::isinf(static_cast<long double>(*parsed))) return call.reply.error("ERR value cannot be Infinity");
     old = *parsed;
   }
   const auto sum = Kind::sum(old, *by);

@@ -7,6 +7,7 @@
 #include "common/memory/usage.h"
 #include "common/process/helper_thread.h"
 #include "node/io/background/allocator_control.h"
+#include "node/io/background/process_facts.h"
 
 namespace holdfast::node {
 
@@ -16,6 +17,8 @@ namespace {
 // later. So the thread sleeps now and then.
 constexpr std::chrono::microseconds kWork{100};
 constexpr std::chrono::microseconds kRest{100};
+// As in Redis, the pages of a flushed database go back to the kernel immediately.
+constexpr size_t kWorthPurging = size_t{16} << 20;
 
 // Frees a table of keys or an object in parts, with rests in between, until `hurry` is set.
 template <class Large>
@@ -53,8 +56,9 @@ bool LazyFree::falls_behind() const {
 
 void LazyFree::reclaim(Garbage garbage, size_t objects) {
   // Frees a value here by returning. A whole table would take too long, and cannot be filled as fast as it is freed.
-  if (!std::holds_alternative<Dict>(garbage) && falls_behind()) return;
+  // PendingGarbage relies on the order of its empty piece.
   const size_t bytes = bytes_of(garbage);
+  if (bytes > 0 && !std::holds_alternative<Dict>(garbage) && falls_behind()) return;
   pending_.fetch_add(objects, std::memory_order_relaxed);
   {
     const std::lock_guard lock(mutex_);
@@ -101,11 +105,13 @@ void LazyFree::run() {
     current_bytes_ = job.bytes;
     freed_before_ = account.freed_bytes();
     lock.unlock();
+    const bool purges = std::holds_alternative<Dict>(job.garbage) && job.bytes >= kWorthPurging;
     {
       Garbage garbage = std::move(job.garbage);
       if (auto* table = std::get_if<Dict>(&garbage)) free_gently(*table, stopping_);
       if (auto* object = std::get_if<std::unique_ptr<Object>>(&garbage)) free_gently(**object, stopping_);
     }
+    if (purges) release_free_memory();
     lock.lock();
     end(job);
     current_bytes_ = 0;

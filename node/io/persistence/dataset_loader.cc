@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <thread>
 
 #include "common/base/text.h"
 #include "common/log/log.h"
@@ -144,6 +145,17 @@ Result<RdbLoad> DatasetLoader::load_rdb_aside(const std::string& path, Keyspace&
   return load_into(aside, path, Expired::keep, LoadKind::full_sync, loaded_up_to);
 }
 
+// The old and the new dataset may not fit into the memory together. Clients get their -LOADING replies meanwhile.
+void DatasetLoader::wait_for_old_data(const LoadProgress& on_progress) {
+  constexpr Millis kPause{1};
+  const PendingGarbage old_data(node_->keys().reclaimer());
+  while (!old_data.freed()) {
+    std::this_thread::sleep_for(kPause);
+    node_->server().serve_meanwhile();
+    if (!on_progress(0)) return;
+  }
+}
+
 Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path, Expired expired, LoadKind kind,
                                          const LoadedUpTo& loaded_up_to, const KeyFilter& filter) {
   auto file = fs_.open(path, FileSystem::Mode::read);
@@ -167,6 +179,9 @@ Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path
   FilteringLoader filtering(loader, filter);
   const bool in_place = &keys == &node_->keys();
   if (in_place) prepare_parts(*node_, kind);
+  if (in_place && kind == LoadKind::full_sync && !node_->config().lazyfree_replica_flush) {
+    wait_for_old_data(load.on_progress);
+  }
   auto loaded = load_rdb_file(fs_, path, filter ? filtering : loader, load);
   if (loaded) {
     log_rdb_load(*loaded, load);

@@ -57,6 +57,7 @@ class DatasetLoader {
 
  private:
   LoadProgress serve_while_loading(uint64_t total_bytes, bool aside = false);
+  void wait_for_old_data(const LoadProgress& on_progress);
   Result<RdbLoad> load_into(Keyspace& keys, const std::string& path, Expired expired, LoadKind kind,
                             const LoadedUpTo& loaded_up_to, const KeyFilter& filter = {});
   RdbLoadOptions load_options();

@@ -18,6 +18,7 @@
 #include "node/engine/blocking.h"
 #include "node/engine/cluster_control.h"
 #include "node/engine/debug_switches.h"
+#include "node/engine/flush_waits.h"
 #include "node/engine/link_control.h"
 #include "node/engine/site_control.h"
 #include "node/io/background/process_facts.h"
@@ -95,6 +96,7 @@ void ProcessDriver::wake_at(Instant due) {
     if (error) return;
     alarm_due_ = Instant::max();
     node_->blocking().end_overdue();
+    node_->flush_waits().poll();
   });
 }
 

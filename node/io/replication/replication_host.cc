@@ -255,12 +255,11 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
     const std::string& path, const LoadTerms& terms) {
   persistence_->prepare_load();  // finish_load() restarts the AOF with a base of the new data
   log::notice("MASTER <-> REPLICA sync: Flushing old data");
-  const auto how = node_->config().lazyfree_replica_flush ? Keyspace::Free::lazily : Keyspace::Free::now;
-  node_->keys().flush(-1, how);
+  node_->keys().flush(-1, Keyspace::Free::lazily);
   const auto loaded =
       persistence_->loader().load_rdb(path, DatasetLoader::Expired::keep, LoadKind::full_sync, terms.loaded_up_to);
   if (!loaded) {
-    node_->keys().flush(-1, how);
+    node_->keys().flush(-1, Keyspace::Free::lazily);
     clear_parts(*node_);
     persistence_->finish_load();
     return std::unexpected(LoadError{loaded.error().text, true});

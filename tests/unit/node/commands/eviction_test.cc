@@ -266,8 +266,8 @@ TEST_F(Eviction, WhatIsBeingFreedEvictsNoOtherKey) {
     node.configure(config);
     EXPECT_EQ(run("SET new 1"), "+OK|") << what;
     EXPECT_EQ(node.keys().key_count(0), keys + 1) << what;
-    reclaimer.free_all();
     run("FLUSHALL");
+    reclaimer.free_all();
   }
 
   // A lazily evicted value makes room for the next commands as well.
