@@ -36,9 +36,8 @@ class RunningScript final : public scripting::Commands {
 
   const scripting::Program& program() const { return program_; }
   std::span<const std::string_view> command() const { return call_.args; }
-  const server::Session& client() const { return call_.session; }
-  bool is_function() const { return call_.command.spec->has(command::kRunsFunction); }
   server::Session& client() const { return call_.session; }
+  bool is_function() const { return call_.command.spec->has(command::kRunsFunction); }
   Instant started() const { return started_; }
   int db() const { return caller_.db; }  // the database that the script has selected
 

@@ -114,12 +114,25 @@ void finish_flush_at_site(Call& call) {
   call.reply.ok();
 }
 
-// The reclaimer frees the keys in either mode, so that other clients never wait. `db` is -1 for all databases.
+// Returns whether freeing the keys would take more than a fraction of a millisecond. Test suites flush small databases
+// all the time, and should not have to wait for another thread.
+bool would_delay_others(Keyspace& keys, int db) {
+  constexpr size_t kFeltEffort = 2048;
+  size_t effort = 0;
+  for (int each = 0; each < keys.database_count(); ++each) {
+    if (db >= 0 && each != db) continue;
+    if (effort + keys.key_count(each) > kFeltEffort) return true;
+    keys.table(each).for_each([&](const Entry& entry) { effort += free_effort(entry); });
+  }
+  return effort > kFeltEffort;
+}
+
+// `db` is -1 for all databases.
 void flush_databases(Call& call, int db) {
   const auto how = read_flush_mode(call);
   if (!how) return;
   if (call.cells != nullptr) return finish_flush_at_site(call);
-  call.keys.flush(db, Keyspace::Free::lazily);
+  call.keys.flush(db, would_delay_others(call.keys, db) ? Keyspace::Free::lazily : *how);
   call.force_propagation();
   if (call.origin != Origin::log) {
     call.node.role_control().flushed(db < 0);
