@@ -134,7 +134,8 @@ holdfast_library(node/io/role ASIO DEPENDS common/base common/time common/log co
                  node/replication node/role node/io/replication)
 holdfast_library(node/io/sites ASIO DEPENDS common/base common/log common/access common/resp common/session common/net
                  common/server node/options node/role node/engine node/sites node/sites/store node/sites/writes
-                 node/sites/replay node/proxy node/replication node/io/background node/io/persistence node/io/replication)
+                 node/sites/replay node/proxy node/replication node/io/background node/io/persistence node/io/replication
+                 node/eviction)
 holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process
                  common/net common/resp
                  common/config common/hello common/tls common/http node/cluster/core node/snapshot node/replication

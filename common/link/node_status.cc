@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::array<std::string_view, 6> kNodeStates = {"primary", "replica",     "detached",
                                                          "busy",    "unavailable", "unannounced"};
+constexpr std::array<std::string_view, 3> kSiteStates = {"", "caught_up", "behind"};
 
 }  // namespace
 
@@ -23,7 +24,8 @@ std::string text_of(const NodeStatus& status) {
                                      status.former_id.view(),
                                      offset,
                                      status.zone,
-                                     scan_tag};
+                                     scan_tag,
+                                     kSiteStates.at(static_cast<size_t>(status.site))};
   std::string text;
   resp::Writer(text).command(fields);
   return text;
@@ -37,12 +39,15 @@ std::optional<NodeStatus> parse_node_status(const resp::Reply& reply) {
   const auto offset = parse_int64(reply.items[3].text);
   if (state == kNodeStates.end() || !id || !former_id || !offset) return std::nullopt;
   const uint64_t scan_tag = reply.items.size() > 5 ? parse_uint64(reply.items[5].text).value_or(0) : 0;
-  return NodeStatus{static_cast<NodeStatus::State>(state - kNodeStates.begin()),
-                    *id,
-                    *former_id,
-                    *offset,
-                    reply.items[4].text,
-                    scan_tag};
+  const auto site = std::ranges::find(kSiteStates, reply.items.size() > 6 ? std::string_view(reply.items[6].text) : "");
+  return NodeStatus{
+      static_cast<NodeStatus::State>(state - kNodeStates.begin()),
+      *id,
+      *former_id,
+      *offset,
+      reply.items[4].text,
+      scan_tag,
+      site == kSiteStates.end() ? NodeStatus::Site::behind : static_cast<NodeStatus::Site>(site - kSiteStates.begin())};
 }
 
 }  // namespace holdfast::link

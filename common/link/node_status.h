@@ -25,11 +25,14 @@ struct NodeStatus {
     unannounced,  // a replica with `replica-announced no`
   };
 
+  enum class Site : uint8_t { none, caught_up, behind };
+
   State state = State::unavailable;
   RunId id = {}, former_id = {};  // replication IDs; the former one may be zero
   int64_t offset = 0;
   std::string zone = {};
-  uint64_t scan_tag = 0;  // that its SCAN cursors have; 0 for version 0.5.0
+  uint64_t scan_tag = 0;   // that its SCAN cursors have; 0 for version 0.5.0
+  Site site = Site::none;  // Version 0.5.0 does not report it.
 };
 
 std::string text_of(const NodeStatus& status);  // in RESP

@@ -31,12 +31,14 @@ struct SiteCondition {
   uint64_t metadata_limit = 0;
   uint64_t syncs = 0;
   std::vector<Peer> peers;  // Only a primary has any.
+  bool caught_up = true, serving = true;
+  bool unnamed = false;  // The primary has the data of this site, but not its name.
 
   // Returns one sentence with the state of each site link.
   std::string summary() const;
 };
 
-// Returns nothing if the node has no site name.
+// Returns nothing if the node belongs to no site.
 std::optional<SiteCondition> site_condition_of(const InfoText& info);
 
 }  // namespace holdfast::metrics

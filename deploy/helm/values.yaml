@@ -240,8 +240,10 @@ replicaReads:
 
 # Active-active replication with releases in other clusters. Read docs/operating/active-active.md first.
 sites:
-  # The name of this site. Changing or removing it takes the site out of its dataset.
+  # The name of this site. If it is changed or removed, the site refuses writes until it is back, or until leave is true.
   name: ""
+  # Set this while you remove the name, to take the data out of the sites' dataset for good.
+  leave: false
   # The addresses of each site's <name>-sites Service. An entry for this site is ignored, so all sites can share the map:
   #   peers:
   #     paris: ["paris.example.com:6379"]

@@ -9,6 +9,7 @@
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
 #include "node/engine/process_control.h"
+#include "node/engine/site_control.h"
 #include "node/engine/site_data.h"
 #include "node/engine/statistics.h"
 #include "node/json/path/regexes.h"
@@ -93,7 +94,9 @@ Evictor::Outcome Evictor::fit_dataset(uint64_t tolerated) {
     excess_time_.under(node_.clock());
     return Outcome::fits;
   }
-  const Outcome outcome = evict_until_it_fits(over, tolerated);
+  const SiteParts& site = node_.site();
+  const bool is_forbidden = site.has_state && site.control != nullptr && !site.control->prepare_eviction();
+  const Outcome outcome = is_forbidden ? Outcome::nothing_left : evict_until_it_fits(over, tolerated);
   outcome == Outcome::fits ? excess_time_.under(node_.clock()) : excess_time_.over(node_.clock());
   return outcome;
 }
@@ -145,6 +148,11 @@ Evictor::Outcome Evictor::evict_until_it_fits(uint64_t over, uint64_t tolerated)
   // Sets the time anew: the command that waited for this begins now.
   node_.statistics().note_latency("eviction-cycle", node_.server().refresh_now() - start);
   return outcome;
+}
+
+void Evictor::discard(int db, std::span<const std::string> keys) {
+  for (const std::string& key : keys) evict({db, key});
+  pass_on_evictions();
 }
 
 void Evictor::pass_on_evictions() {

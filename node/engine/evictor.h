@@ -7,6 +7,8 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
+#include <string>
 
 #include "node/engine/memory_guard.h"
 #include "node/eviction/chooser.h"
@@ -45,6 +47,8 @@ class Evictor {
   // command of a transaction.
   void limit_changed();
   void start_in_background();
+  // Evicts these keys, whatever the policy and the memory. It must not be called within a command.
+  void discard(int db, std::span<const std::string> keys);
 
   Nanos current_excess_time() const;
   Nanos total_excess_time() const;

@@ -9,6 +9,7 @@
 #include "common/base/result.h"
 #include "common/session/session.h"
 #include "common/time/clock.h"
+#include "node/engine/site_parts.h"
 #include "node/sites/publication.h"
 
 namespace holdfast::node {
@@ -26,6 +27,13 @@ struct SitePeerFacts {
   bool gets_publications = false;
 };
 
+enum class SiteService : uint8_t {
+  caught_up,
+  behind,   // It serves, although a reachable peer has many writes that it is missing.
+  waiting,  // Data commands wait for the peers.
+  unnamed,  // This primary's site-name does not match its site state, so it refuses writes.
+};
+
 struct SiteFacts {
   std::string name;      // empty without site-name
   uint64_t dataset = 0;  // 0 without a site state
@@ -38,6 +46,8 @@ struct SiteFacts {
   uint64_t sent_bytes = 0, received_bytes = 0;
   sites::PublicationCounts publications;
   std::vector<SitePeerFacts> peers;  // empty on a replica
+  SiteService service = SiteService::caught_up;
+  std::string missing_name;  // that of the site state, while the service is `unnamed`
 };
 
 class SiteControl {
@@ -45,6 +55,11 @@ class SiteControl {
   virtual ~SiteControl() = default;
 
   virtual SiteFacts facts() const = 0;
+  virtual SiteService service() const = 0;
+  // Call this before evicting keys of a site state. Returns false if a peer must keep them.
+  virtual bool prepare_eviction() = 0;
+  // The primary has sent a record with its readiness.
+  virtual void readiness_announced(std::string_view body) = 0;
 
   // --- Pub/Sub.
   // Returns whether the options want a client's messages on this channel to reach the other sites.
@@ -70,5 +85,10 @@ class SiteControl {
   // Sends those writes, and returns whether a peer has yet to receive them.
   virtual bool drain() = 0;
 };
+
+inline SiteService site_service(const SiteParts& site) {
+  return (site.configured || site.has_state) && site.control != nullptr ? site.control->service()
+                                                                        : SiteService::caught_up;
+}
 
 }  // namespace holdfast::node

@@ -85,6 +85,7 @@ bool ProxyLinks::apply_record(Call& call) {
       returning_.expect(parse_uint64(record->body));
       break;
     case Kind::site_state:
+    case Kind::site_readiness:
     case Kind::site_entries:
     case Kind::site_snapshot:
     case Kind::list_positions:

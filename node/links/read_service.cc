@@ -8,6 +8,7 @@
 #include "node/engine/client_state.h"
 #include "node/engine/commit_gate.h"
 #include "node/engine/node.h"
+#include "node/engine/site_control.h"
 #include "node/keyspace/scan_cursor.h"
 #include "node/proxy/resume_verdict.h"
 
@@ -22,12 +23,19 @@ bool replies_wait_for_disk(Node& node) {
   return waits.slow() && waits.disk >= kTooSlow && node.commit_gate().waits_for(CommitGate::Requirement::aof);
 }
 
+link::NodeStatus::Site site_for_proxies(const SiteParts& site) {
+  using Site = link::NodeStatus::Site;
+  if (!site.configured && !site.has_state) return Site::none;
+  return site_service(site) == SiteService::caught_up ? Site::caught_up : Site::behind;
+}
+
 }  // namespace
 
 // A replica without a position has restarted and not synced yet, so its data may be empty or of any age.
 bool serves_reads(Node& node, const ReplicationLog& stream) {
   if (node.loading()) return false;
   if (!node.is_replica()) return !node.site().configured || !node.admission().write_status().has(Obstacle::loading);
+  if (site_service(node.site()) == SiteService::waiting) return false;
   const RoleControl& role = node.role_control();
   return !role.recovering() && (role.link_up() || (node.config().serve_stale_data && stream.resume_position()));
 }
@@ -48,7 +56,8 @@ link::NodeStatus status_for_proxies(Node& node, const ReplicationLog& stream, bo
           stream.id2(),
           stream.offset(),
           node.config().availability_zone,
-          scan_tag(node.keys().seed())};
+          scan_tag(node.keys().seed()),
+          site_for_proxies(node.site())};
 }
 
 ReadOnlyLink::ReadOnlyLink(Node& node, const ReplicationLog& stream, const std::optional<link::Claim>& claim)

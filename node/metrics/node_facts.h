@@ -39,6 +39,10 @@ struct NodeHealth {
   size_t sentinels_needed = 0;  // a majority of group-size
   bool awaits_vote = false;     // strict mode: it could be a voter, and is none
   std::string not_joined{};     // the verdict of JoinCheck
+  // At a site:
+  bool site_behind = false;
+  bool site_waiting = false;  // Data commands wait for the peers.
+  bool site_unnamed = false;  // Writes are refused, because site-name does not match the data.
 
   bool loading() const { return writes.has(Obstacle::loading, Obstacle::recovering); }
 };

@@ -35,6 +35,14 @@ std::string why_not_replica(const NodeHealth& facts, std::optional<uint64_t> mos
   return "";
 }
 
+// The peers, which end the wait, may connect through a load balancer that checks /primary.
+std::string_view why_site_fails(HealthCheck check, const NodeHealth& facts) {
+  if (facts.site_unnamed) return "site-name does not match the data";
+  if (check == HealthCheck::primary) return {};
+  if (facts.site_waiting) return "this site is catching up with its peers";
+  return check == HealthCheck::caught_up && facts.site_behind ? "this site is behind a peer" : "";
+}
+
 std::string why_not(HealthCheck check, const NodeHealth& facts, const http::Request& request,
                     std::optional<uint64_t> most_lag) {
   const std::string unavailable = why_unavailable(check, facts, request);
@@ -51,6 +59,7 @@ std::string why_not(HealthCheck check, const NodeHealth& facts, const http::Requ
       break;
   }
   if (!unavailable.empty()) return unavailable;
+  if (const std::string_view reason = why_site_fails(check, facts); !reason.empty()) return std::string(reason);
   switch (check) {
     case HealthCheck::primary:
       if (facts.role == Role::replica) return "this is a replica";
@@ -64,7 +73,7 @@ std::string why_not(HealthCheck check, const NodeHealth& facts, const http::Requ
       if (facts.role == Role::replica) return "";
       if (facts.writes.has(Obstacle::hung_disk)) return "the disk is not responding";
       return facts.writes.refused() || facts.writes.may_be_replaced() ? "writes are refused" : "";
-    default:  // read_only, ready
+    default:  // read_only, ready, caught_up
       return out_of_step ? "the link to the primary is down" : "";
   }
 }
@@ -100,7 +109,7 @@ std::shared_ptr<http::Snapshot> node_snapshot(std::shared_ptr<const NodeFacts> f
   constexpr std::pair<std::string_view, HealthCheck> kChecks[] = {
       {"/primary", HealthCheck::primary},  {"/replica", HealthCheck::replica}, {"/read-only", HealthCheck::read_only},
       {"/health", HealthCheck::health},    {"/livez", HealthCheck::live},      {"/readyz", HealthCheck::ready},
-      {"/startupz", HealthCheck::startup}, {"/joinedz", HealthCheck::joined}};
+      {"/startupz", HealthCheck::startup}, {"/joinedz", HealthCheck::joined},  {"/caught-up", HealthCheck::caught_up}};
   for (const auto& [path, check] : kChecks) {
     snapshot->add_health_check(std::string(path), [facts, check](const http::Request& request) {
       return node_health(check, facts->health, request);

@@ -6,6 +6,7 @@
 //   /health          it serves clients, whatever its role, and takes writes if it is the primary
 //   /livez           it need not be restarted: also while loading
 //   /readyz          traffic may be sent to it
+//   /caught-up       the same, and its site is not behind a reachable peer
 //   /joinedz         it has its place in its group, so the next member may be stopped (join_check.h)
 //   /startupz        the load at start-up is over
 //
@@ -24,7 +25,7 @@ namespace holdfast::node {
 inline constexpr std::chrono::seconds kSilent{5};
 inline constexpr std::chrono::seconds kHung{120};  // /livez fails past this when not loading
 
-enum class HealthCheck : uint8_t { primary, replica, read_only, health, live, ready, joined, startup };
+enum class HealthCheck : uint8_t { primary, replica, read_only, health, live, ready, joined, startup, caught_up };
 
 http::Response node_health(HealthCheck check, const NodeHealth& facts, const http::Request& request);
 

@@ -173,6 +173,8 @@ void add_site(metrics::MetricSet& set, const metrics::SiteCondition& site) {
   set.gauge("holdfast_site_round", "The site's current round.", static_cast<double>(site.round), own);
   set.gauge("holdfast_site_rounds_stalled", "1 if the rounds are stalled, so that no site metadata is freed.",
             site.rounds_stalled ? 1 : 0, own);
+  set.gauge("holdfast_site_caught_up", "1 if the site has the writes of all peers that it can reach.",
+            site.caught_up ? 1 : 0, own);
   set.gauge("holdfast_site_metadata_keys", "Number of keys that have site metadata.",
             static_cast<double>(site.metadata_keys), own);
   set.gauge("holdfast_site_metadata_bytes", "Memory of the site metadata.", static_cast<double>(site.metadata_bytes),

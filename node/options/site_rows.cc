@@ -116,12 +116,14 @@ void add_site_rows(config::Registry& registry, SiteSettings& settings) {
       {{"auto", SiteLimitAction::automatic}, {"refuse", SiteLimitAction::refuse}, {"forget", SiteLimitAction::forget}},
       kFlags, "Whether to refuse writes or forget a silent site at site-metadata-limit; auto forgets only in a cache.");
   registry.integer("site-start-timeout", settings.start_timeout, 0, INT32_MAX, kFlags,
-                   "Milliseconds for which commands may wait while a new primary compares itself with other sites.");
+                   "Milliseconds for which a new primary waits for an unreachable site, or for a stalled catch-up.");
   registry.integer("site-max-clock-skew", settings.max_clock_skew, 0, INT32_MAX, kFlags,
                    "Milliseconds by which another site's clock may be ahead before its writes are delayed.");
   registry.boolean(
       "site-forward-pubsub", settings.forward_pubsub, kFlags,
       "Whether PUBLISH and SPUBLISH also reach the subscribers at other sites. A replica then refuses them.");
+  registry.boolean("site-leave", settings.leave, kFlags,
+                   "Let a primary whose site-name does not match its data take that data out of its site for good.");
 }
 
 std::vector<config::LateMistake> check_site_options(const NodeOptions& options) {
@@ -139,6 +141,9 @@ std::vector<config::LateMistake> site_option_warnings(const SiteSettings& settin
     return {{{"site-peer"}, "site-peer has no effect without site-name"}};
   if (!settings.name.empty() && count_other_sites(settings) == 0)
     return {{{"site-name"}, "no site-peer names another site, so this site's writes reach no other"}};
+  if (!settings.name.empty() && settings.leave)
+    return {
+        {{"site-leave"}, "with site-leave, a missing or misspelt site-name would take this site out of its dataset"}};
   if (!settings.user.empty() && settings.password.empty() && settings.password_file.empty())
     return {{{"site-user"}, "site-user has no effect without site-password or site-password-file"}};
   return {};

@@ -26,6 +26,7 @@ struct SiteSettings {
   SiteLimitAction limit_action = SiteLimitAction::automatic;
   std::chrono::milliseconds start_timeout{5000}, max_clock_skew{5000};
   bool forward_pubsub = false;
+  bool leave = false;
 };
 
 }  // namespace holdfast::node

@@ -27,6 +27,7 @@ struct StreamRecord {
     watches = 'V',          // see WatchMirror; the AOF does not get it
     snapshot = 'S',         // the receipt table and the scripts, in a snapshot
     site_state = 'T',       // see node/sites/state_record.h
+    site_readiness = 'B',   // see node/sites/readiness.h; the AOF does not get it
     list_positions = 'P',   // see node/sites/lists/list_positions.h
     site_entries = 'X',     // of the site tables, in an AOF base that consists of commands
     site_snapshot = 'Y',    // the site state at the end of such a base

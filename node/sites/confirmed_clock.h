@@ -25,6 +25,11 @@ class ConfirmedClock {
   void reset() { confirmed_ = {}; }
   bool is_confirmed() const { return confirmed_.exists(); }
 
+  // Returns the wall clock's time, or the confirmed one if the wall clock has been set back since.
+  WallTime despite_steps_back() const {
+    return std::max(env_.wall_now(), confirmed_.at(env_.now()).value_or(WallTime()));
+  }
+
   WallTime now() const {
     const WallTime wall = env_.wall_now();
     const Instant instant = env_.now();

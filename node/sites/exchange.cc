@@ -78,7 +78,8 @@ Result<Exchange::Reception> Exchange::receive(const Packet& packet) {
   Reception reception = merge_if_possible(packet);
   if (is_far_ahead(site_.state.clock.latest(), site_.env.wall_now(), site_.options)) {
     reception.obstacle =
-        "this site has writes from the future, so its TTLs do not decrease; see 'Wrong clocks' in the manual";
+        "this node's clock is behind its site's time. If the clock is wrong then set it. Otherwise this site has "
+        "writes from the future; see 'Wrong clocks' in the manual";
   }
   if (!reception.taken) return reception;
   owes_acknowledgement_ |= packet.is_probe;
@@ -109,7 +110,7 @@ Result<> Exchange::check(const Packet& packet) const {
 Exchange::Reception Exchange::merge_if_possible(const Packet& packet) {
   const bool overtaken = packet.round < site_.state.round - 1;
   if (overtaken) return {};
-  if (to_wall(packet.clock) - site_.env.wall_now() > site_.options.max_clock_skew &&
+  if (to_wall(packet.clock) - site_.clock.despite_steps_back() > site_.options.max_clock_skew &&
       packet.clock > site_.state.clock.latest()) {
     // If a heartbeat waited, it would block the site link long after the peer's clock has been corrected.
     const bool is_heartbeat = !carries_changes(packet);

@@ -1,7 +1,5 @@
 #include "node/sites/handshake.h"
 
-#include "node/sites/verdict.h"
-
 namespace holdfast::node::sites {
 
 namespace {
@@ -19,7 +17,9 @@ void Handshake::take_term() {
 
 void Handshake::receive_status(Peer& peer, const Status& status) {
   if (peer.link->exchange) {
-    if (status.stance != Stance::link) peer.close_link("the peer has withdrawn from the site link");
+    peer.link->peer_relays = status.stance == Stance::relaying;
+    if (status.stance != Stance::link && status.stance != Stance::relaying)
+      peer.close_link("the peer has withdrawn from the site link");
     return;
   }
   peer.link->theirs = status;
@@ -42,6 +42,7 @@ Result<> Handshake::join(Peer& peer) {
   if (peer.link->exchange) return fail("this site is already linked with site {}", peer.name);
   if (peer.state() == PeerState::donating) return fail("site {} is receiving this site's data", peer.name);
   if (!site_.env.replicas_have_site_name()) return fail("{}", kUnnamedReplica);
+  peer.link->relinks = false;
   request_data(peer, Stance::join);
   peer.reason = "an operator has run SITE JOIN";
   return {};
@@ -57,6 +58,7 @@ void Handshake::negotiate(Peer& peer) {
     }
   } else if (!asks_for_data(link.stance) && !link.asked_for_data_at) {
     choose_stance(peer);
+    if (!peer.link) return;
   }
   send_status(peer);
   if (link.stance == Stance::link && link.theirs->stance == Stance::link) peer.begin_exchange();
@@ -74,28 +76,57 @@ void Handshake::choose_stance(Peer& peer) {
   const bool founding = !site_.state.exists() && link.theirs->dataset == 0;
   if (founding && link.stance != Stance::unavailable) return;
 
+  Verdict verdict = judge(peer);
+  // Both sites must compare the same two sides, or each could wait for the other.
+  if (verdict.compares_sides && link.offered_side != peer.own_traits().side)
+    return peer.close_link("the members of this site's dataset have changed");
+  link.relinks = verdict.stance == Stance::join;
+  if (asks_for_data(verdict.stance)) {
+    if (const std::string_view obstacle = obstacle_to_sync(verdict); !obstacle.empty()) {
+      verdict = {Stance::wait, obstacle};
+    } else {
+      if (link.relinks) site_.env.continuity().relink_pace.attempted(site_.env.now());
+      request_data(peer, verdict.stance);
+    }
+  }
+  link.stance = verdict.stance;
+  peer.reason = verdict.reason;
+  if (peer.state() != PeerState::diverged) return;
+  if (link.stance != Stance::diverged) peer.reason = "the peer cannot merge, and its INFO sites says why";
+  peer.reason += ". The sites have diverged: run SITE JOIN at the one whose writes are to be discarded";
+}
+
+Verdict Handshake::judge(Peer& peer) {
+  SiteLink& link = *peer.link;
+  const bool awaits_member = std::ranges::any_of(peers_, [&](const Peer& other) {
+    return site_.state.standing_of(other.name).is_member() &&
+           (other.state() == PeerState::connecting || other.state() == PeerState::catching_up);
+  });
+  if (awaits_member) link.expects_news_since = site_.env.now();
   const Comparison comparison{.own = site_.state,
                               .empty = site_.store.key_count() == 0,
                               .cache = site_.options.cache,
                               .peer = peer.name,
                               .peer_term = link.pair.rank.term,
                               .theirs = *link.theirs,
-                              .just_met = site_.env.now() - link.paired_at < kSilenceTimeout,
-                              .term_ends_conflict = site_.rounds.conflicts_with(link.theirs->term_ends)};
-  Verdict verdict = judge_peer(comparison);
-  if (verdict.stale && site_.accepted_writes) {
-    site_.set_unshared();
-    verdict = judge_peer(comparison);
-  }
-  if (verdict.stance == Stance::sync && !site_.env.replicas_have_site_name()) {
-    verdict = {Stance::wait, kUnnamedReplica};
-  }
-  if (verdict.stance == Stance::sync) request_data(peer, Stance::sync);
-  link.stance = verdict.stance;
-  peer.reason = verdict.reason;
-  if (peer.state() != PeerState::diverged) return;
-  if (link.stance != Stance::diverged) peer.reason = "the peer cannot merge, and its INFO sites says why";
-  peer.reason += ". The sites have diverged: run SITE JOIN at the one whose writes are to be discarded";
+                              .expects_news = site_.env.now() - link.expects_news_since < kSilenceTimeout,
+                              .term_ends_conflict = site_.rounds.conflicts_with(link.theirs->term_ends),
+                              .own_traits = peer.own_traits(),
+                              .their_traits = link.traits};
+  const Verdict verdict = judge_peer(comparison);
+  if (!verdict.stale || !site_.accepted_writes) return verdict;
+  site_.set_unshared();
+  return judge_peer(comparison);
+}
+
+std::string_view Handshake::obstacle_to_sync(const Verdict& verdict) const {
+  if (!site_.env.replicas_have_site_name()) return kUnnamedReplica;
+  // The donor would relay this site's evictions.
+  if (std::ranges::any_of(peers_, [&](const Peer& each) { return each.objects_to(site_.options.eviction); }))
+    return "this site would evict keys that a third site must keep; give all the same maxmemory and maxmemory-policy";
+  if (verdict.stance == Stance::join && !site_.env.continuity().relink_pace.allows_attempt(site_.env.now()))
+    return "this cache will take the peer's data again after a pause; if this repeats, raise site-metadata-limit";
+  return {};
 }
 
 void Handshake::send_status(Peer& peer) {
@@ -120,7 +151,7 @@ void Handshake::send_status(Peer& peer) {
   link.next_status_at = site_.env.now() + kHeartbeatInterval;
 }
 
-// Clients get LOADING from here on, because the sync would discard a write that followed the decision.
+// Except in a cache that relinks, clients get LOADING from here on, because the sync would discard their writes.
 void Handshake::request_data(Peer& donor, Stance stance) {
   for (Peer& peer : peers_) {
     if (peer.link && (peer.link->exchange || peer.link->donation))

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "node/sites/peer.h"
+#include "node/sites/verdict.h"
 
 namespace holdfast::node::sites {
 
@@ -26,9 +27,16 @@ class Handshake {
   bool syncing() const {
     return std::ranges::any_of(peers_, [](const Peer& peer) { return peer.link && asks_for_data(peer.link->stance); });
   }
+  // Returns whether it has done so as a cache that relinks.
+  bool relinking() const {
+    return std::ranges::any_of(
+        peers_, [](const Peer& peer) { return peer.link && asks_for_data(peer.link->stance) && peer.link->relinks; });
+  }
 
  private:
   void choose_stance(Peer& peer);
+  Verdict judge(Peer& peer);
+  std::string_view obstacle_to_sync(const Verdict& verdict) const;
   void send_status(Peer& peer);
   void request_data(Peer& donor, Stance stance);
   Result<> admit(Peer& peer);

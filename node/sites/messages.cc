@@ -23,6 +23,7 @@ void put_body(std::string& to, const Greeting& greeting) {
   put_number(to, greeting.databases);
   put_word(to, greeting.epoch);
   put_term(to, greeting.term);
+  if (greeting.traits) put_traits(to, *greeting.traits);
 }
 
 void put_body(std::string& to, const Refusal& refusal) { put_string(to, refusal.reason); }
@@ -67,7 +68,7 @@ bool can_be_succeeded(const Standing& standing) {
 Greeting read_greeting(Decoder& from) {
   Greeting greeting{from.number(), from.number(), read_site_name(from), from.number(), from.word(), read_term(from)};
   from.require(greeting.term.time <= kLargestCount);
-  from.bytes(from.rest().size());
+  greeting.traits = parse_traits(from.bytes(from.rest().size()));
   return greeting;
 }
 
@@ -78,7 +79,7 @@ Refusal read_refusal(Decoder& from) {
 }
 
 Status read_status(Decoder& from) {
-  Status status{static_cast<Stance>(from.up_to(static_cast<uint64_t>(Stance::join))), from.word(), from.number(),
+  Status status{static_cast<Stance>(from.up_to(static_cast<uint64_t>(Stance::relaying))), from.word(), from.number(),
                 from.round()};
   status.views.resize(from.up_to(kComparedViews));
   for (View& view : status.views) view = from.word();

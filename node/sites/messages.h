@@ -16,6 +16,7 @@
 #include "node/sites/publication.h"
 #include "node/sites/site_state.h"
 #include "node/sites/site_store.h"
+#include "node/sites/traits.h"
 
 namespace holdfast::node::sites {
 
@@ -34,6 +35,7 @@ struct Greeting {
   uint64_t databases = 0;
   uint64_t epoch = 0;  // the Sentinel epoch, or 0 without a group ID
   Term term;
+  std::optional<Traits> traits;  // Version 0.5.0 neither sends nor reads them.
 };
 
 struct Refusal {
@@ -48,7 +50,8 @@ enum class Stance : uint8_t {
   link,
   found,  // The peer is to found the dataset.
   sync,
-  join,  // a sync under a new incarnation
+  join,      // a sync under a new incarnation
+  relaying,  // It is linked, and catching up with a third site. Since version 2.
 };
 
 // Until two primaries are linked, each sends its status whenever that changes, and as a heartbeat.

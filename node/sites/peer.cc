@@ -27,7 +27,24 @@ Greeting Peer::greeting() const {
   return {.site = site_.options.name,
           .databases = static_cast<uint64_t>(site_.store.databases()),
           .epoch = site_.env.epoch(),
-          .term = site_.rounds.term()};
+          .term = site_.rounds.term(),
+          .traits = own_traits()};
+}
+
+Traits Peer::own_traits() const {
+  const Eviction& eviction = site_.options.eviction;
+  // Raising maxmemory at one site after another makes no peer evict more than it did.
+  const Eviction matched{eviction.scope, std::min(eviction.maxmemory, matched_maxmemory_)};
+  Traits traits{eviction, matched.tolerance(), site_.options.relinks()};
+  for (const auto& [site, report] : site_.state.reports) {
+    if (report.standing.is_member() && traits.side.members++ == 0) traits.side.first_member = site;
+  }
+  return traits;
+}
+
+bool Peer::objects_to(const Eviction& eviction) const {
+  const std::optional<Traits>& traits = link ? link->traits : reached_traits_;
+  return traits && eviction.is_harsher_than(traits->tolerance);
 }
 
 Result<uint64_t> Peer::check_greeting(const Greeting& theirs) const {
@@ -48,6 +65,7 @@ Result<uint64_t> Peer::check_greeting(const Greeting& theirs) const {
 Result<> Peer::accept(ConnectionId connection, const Greeting& theirs) {
   if (const auto version = check_greeting(theirs); !version) return std::unexpected(version.error());
   site_.send(connection, greeting());
+  offered_side_ = own_traits().side;
   pairing_.called(connection, {theirs.epoch, theirs.term});
   pair_connections();
   return {};
@@ -61,6 +79,13 @@ Result<> Peer::receive_greeting(ConnectionId connection, const Message& message)
   if (theirs->site != name) return fail("its address belongs to site {}; correct site-peer", theirs->site);
   const auto version = check_greeting(*theirs);
   if (!version) return std::unexpected(version.error());
+  // Each site checks this on its own dial, so both have the reason, and neither relies on a mere caller.
+  reached_traits_ = theirs->traits;
+  has_greeted_ = true;
+  if (reached_traits_) {
+    if (auto checked = check_eviction(site_.options.name, own_traits(), name, *reached_traits_); !checked)
+      return checked;
+  }
   if (!link) reason = "the peer is reachable, but has not connected to this node; if this lasts, see INFO sites there";
   pairing_.reached({theirs->epoch, theirs->term}, *version, pair());
   pair_connections();
@@ -72,6 +97,8 @@ void Peer::pair_connections() {
   if (!found) return;
   close_link({});
   link.emplace(*found, site_.env.now());
+  link->traits = reached_traits_;
+  link->offered_side = offered_side_;
   reason = "the sites are comparing their states";
 }
 
@@ -104,6 +131,19 @@ void Peer::close_connections(std::string_view why) {
 void Peer::begin_exchange() {
   site_.rounds.learn(name, {{link->theirs->incarnation, false, link->pair.rank.term}});
   link->exchange.emplace(site_, name, link->pair.output, lag_);
+  link->catch_up.begin(site_.env.now());
+  ++exchanges_;
+  advanced_ = true;
+  const Eviction& eviction = site_.options.eviction;
+  agreed_ = eviction;
+  if (link->traits && !link->traits->eviction.is_harsher_than(eviction.tolerance()))
+    matched_maxmemory_ = eviction.maxmemory;
+}
+
+// Heartbeats also arrive while an obstacle delays the peer's writes.
+void Peer::receiving() {
+  link->heard_at = site_.env.now();
+  advanced_ |= link->exchange && reason.empty() && !link->catch_up.ended();
 }
 
 bool Peer::receive_packet(const Packet& packet) {
@@ -118,6 +158,13 @@ bool Peer::receive_packet(const Packet& packet) {
   clock_ahead_by_ = to_wall(packet.clock) - site_.env.wall_now();
   reason = reception->obstacle;
   if (packet.acknowledges_probe && link->exchange->caught_up()) silence_timeout_ = kSilenceTimeout;
+  advanced_ |= reception->taken && (!packet.keys.empty() || (reason.empty() && !link->catch_up.ended()));
+  if (reception->taken && packet.ends_batch && link->exchange->caught_up()) {
+    link->catch_up.batch_ended(site_.env.now());
+    has_caught_up_ |= link->catch_up.ended();
+  } else {
+    link->catch_up.batch_continues(site_.env.now());
+  }
   return reception->taken;
 }
 
@@ -128,11 +175,33 @@ bool Peer::is_outdated() const {
   return link->exchange && known != Standing{link->theirs->incarnation, false, link->pair.rank.term};
 }
 
-bool Peer::has_answered() const {
-  const PeerState current = state();
-  if (current == PeerState::catching_up) return site_.clock.is_confirmed();
-  return current != PeerState::connecting && current != PeerState::comparing;
+bool Peer::has_answered(StartWait::Goal goal) const {
+  if (has_caught_up_) return true;
+  if (link && link->exchange) return goal == StartWait::Goal::compared && site_.clock.is_confirmed();
+  return state() != PeerState::connecting && state() != PeerState::comparing;
 }
+
+void Peer::add_to(StartWait::Finding& finding, const StartWait& wait) {
+  // A site link that keeps failing begins its first batch again and again, which is no progress.
+  constexpr int kMostAttempts = 8;
+  const bool is_relayed = link && link->peer_relays;
+  const bool catching_up = (is_relayed || !has_caught_up_) && exchanges_ > 0 && exchanges_ <= kMostAttempts;
+  finding.unanswered |= !has_answered(wait.goal()) && (link || !wait.excuses(name));
+  finding.catching_up |= catching_up;
+  finding.advanced |= std::exchange(advanced_, false) && catching_up;
+}
+
+void Peer::set_relaying(bool relays) {
+  if (!link || !link->exchange || link->pair.version < 2 || std::exchange(link->relays, relays) == relays) return;
+  site_.send(link->pair.output, Status{.stance = relays ? Stance::relaying : Stance::link});
+}
+
+bool Peer::is_ahead() const {
+  if (!link) return objects_to(site_.options.eviction) && !has_agreed_to(site_.options.eviction);
+  return link->exchange ? is_sending_backlog() || link->peer_relays : link->relinks || asks_for_data(link->stance);
+}
+
+bool Peer::is_silent() const { return site_.rounds.silence_of(name) >= kMissedHeartbeats; }
 
 PeerState Peer::state() const {
   if (!link) return PeerState::connecting;

@@ -7,9 +7,11 @@
 #include <string>
 #include <string_view>
 
+#include "node/sites/catch_up.h"
 #include "node/sites/exchange.h"
 #include "node/sites/pairing.h"
 #include "node/sites/peer_info.h"
+#include "node/sites/start_wait.h"
 
 namespace holdfast::node::sites {
 
@@ -21,10 +23,10 @@ struct Donation {
 };
 
 struct SiteLink {
-  SiteLink(const ConnectionPair& pair, Instant now) : pair(pair), paired_at(now), heard_at(now) {}
+  SiteLink(const ConnectionPair& pair, Instant now) : pair(pair), expects_news_since(now), heard_at(now) {}
 
   ConnectionPair pair;
-  Instant paired_at;
+  Instant expects_news_since;  // of the peer's membership
   Instant heard_at;
   Instant next_status_at;
   Stance stance = Stance::wait;
@@ -33,6 +35,11 @@ struct SiteLink {
   std::optional<Instant> asked_for_data_at;  // by the peer
   std::optional<Donation> donation;
   std::optional<Exchange> exchange;
+  std::optional<Traits> traits;  // the peer's
+  Side offered_side;             // in this primary's greeting
+  bool relinks = false;          // This cache is to take the peer's data without an operator.
+  CatchUp catch_up;
+  bool relays = false, peer_relays = false;  // That side is catching up with a third site.
 };
 
 class Peer {
@@ -58,8 +65,25 @@ class Peer {
   bool receive_packet(const Packet& packet);
   // Returns whether the site link leads to a primary that has been replaced or forgotten.
   bool is_outdated() const;
-  // Returns whether the sites have compared their states and, if they exchange writes, their clocks.
-  bool has_answered() const;
+  // A part of a message has arrived on the site link.
+  void receiving();
+
+  // --- Catching up.
+  // Tells the peer whether this site is catching up with a third one, whose writes it may get only from here.
+  void set_relaying(bool relays);
+  bool is_sending_backlog() const { return link && link->exchange && link->catch_up.behind(site_.env.now()); }
+  void add_to(StartWait::Finding& finding, const StartWait& wait);
+  // Returns whether the peer is reachable, and has many writes that this site is missing.
+  bool is_ahead() const;
+  bool is_silent() const;
+
+  // --- Eviction.
+  Traits own_traits() const;
+  // Returns whether these settings would evict keys that the peer must keep, as far as its last greeting shows.
+  bool objects_to(const Eviction& eviction) const;
+  bool has_greeted() const { return has_greeted_; }
+  // Returns whether this site's settings were at least as harsh when the sites last linked.
+  bool has_agreed_to(const Eviction& eviction) const { return agreed_ && !eviction.is_harsher_than(*agreed_); }
 
   // --- Operators.
   PeerState state() const;
@@ -78,12 +102,21 @@ class Peer {
   // Returns the protocol version that both sides will speak.
   Result<uint64_t> check_greeting(const Greeting& theirs) const;
   void pair_connections();
+  bool has_answered(StartWait::Goal goal) const;
 
   SiteContext& site_;
   Pairing pairing_;
   LagMeter lag_;
   Millis silence_timeout_ = kSilenceTimeout;
   Millis clock_ahead_by_{0};
+  std::optional<Traits> reached_traits_;  // in the last greeting from the peer's address
+  Side offered_side_;                     // to the last caller
+  std::optional<Eviction> agreed_;
+  uint64_t matched_maxmemory_ = Eviction::kUnlimited;  // this site's, when it last tolerated the peer's on its own
+  int exchanges_ = 0;
+  bool has_greeted_ = false;
+  bool has_caught_up_ = false;  // on any site link of this primary
+  bool advanced_ = false;       // since the start wait last asked
   std::string logged_reason_;
   std::map<std::string, Instant> logged_at_;  // recent reasons, since the sites were last linked
   Instant next_log_at_;

@@ -11,11 +11,14 @@
 #include "common/base/random.h"
 #include "common/log/notice.h"
 #include "common/time/clock.h"
+#include "node/sites/continuity.h"
 #include "node/sites/publication.h"
+#include "node/sites/traits.h"
 
 namespace holdfast::node::sites {
 
 inline constexpr Millis kHeartbeatInterval{1000};
+inline constexpr Millis kMissedHeartbeats{2500};
 inline constexpr Millis kSilenceTimeout{10'000};
 
 enum class LimitAction : uint8_t { refuse, forget };
@@ -30,6 +33,10 @@ struct SiteOptions {
   Millis max_clock_skew{5000};
   size_t packet_bytes = size_t{1} << 20;
   size_t min_spent_cells = 64;  // for a key to enter the ClearIndex
+  Eviction eviction;
+
+  // Returns whether the site never stops for a peer, and gives up its data to link again.
+  bool relinks() const { return cache && limit_action == LimitAction::forget; }
 };
 
 // The driver numbers its connections from 1, and never reuses a number.
@@ -70,6 +77,9 @@ class SiteEnvironment {
   virtual std::optional<WallTime> announced_time() const = 0;
   // Sends another site's publication to the subscribers of this site's nodes.
   virtual void deliver(const Publication& publication) = 0;
+  // Tells the site's replicas whether it has caught up. No file gets it, and no reply waits for it.
+  virtual void announce_readiness(const Readiness& readiness) = 0;
+  virtual Continuity& continuity() = 0;
 
   // --- Connections.
   // Connects to one of the peer's addresses, logs in, and sends SITE HELLO with this greeting.

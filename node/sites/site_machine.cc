@@ -13,6 +13,10 @@ bool takes_publications(const Peer& peer) {
   return peer.link && peer.link->exchange && peer.link->pair.version >= kFirstVersionWithPublications;
 }
 
+// This site's report of the next round follows its writes. A member has that report before it begins the round after,
+// and this site begins the third round once all members have reported the second.
+constexpr Round kRoundsUntilDelivered = 3;
+
 }  // namespace
 
 SiteMachine::SiteMachine(SiteOptions options, SiteEnvironment& env, SiteStore& store, SiteState& state,
@@ -28,7 +32,13 @@ SiteMachine::SiteMachine(SiteOptions options, SiteEnvironment& env, SiteStore& s
     site_.store.reset_metadata();
     site_.record.state_replaced();
   }
-  start_wait_.take_over(takeover, site_.state, site_.store.key_count() > 0, site_.env.now());
+  start_wait_.take_over({.takeover = takeover,
+                         .state = site_.state,
+                         .has_keys = site_.store.key_count() > 0,
+                         .cache = site_.options.cache,
+                         .has_followed = site_.env.announced_time().has_value(),
+                         .predecessor = continuity_.readiness.inherited(site_.env.now())},
+                        site_.env.now());
   handshake_.take_term();
   if (detached) handshake_.choose_founder();
   site_.rounds.propagate();
@@ -36,6 +46,10 @@ SiteMachine::SiteMachine(SiteOptions options, SiteEnvironment& env, SiteStore& s
 
 void SiteMachine::configure(SiteOptions options) {
   HOLDFAST_ASSERT(options.name == site_.options.name);
+  if (options.eviction != site_.options.eviction || options.relinks() != site_.options.relinks()) {
+    for (Peer& peer : peers_)
+      peer.close_connections("this site's settings have changed, so the sites compare them again");
+  }
   site_.options = std::move(options);
   peers_.remove_if([&](Peer& peer) {
     if (std::ranges::count(site_.options.peers, peer.name) > 0) return false;
@@ -48,6 +62,7 @@ void SiteMachine::configure(SiteOptions options) {
 }
 
 void SiteMachine::stop() {
+  if (!stopped_) continuity_.readiness.note(readiness(), site_.env.now());
   for (Peer& peer : peers_) peer.close_connections("this node is changing its role or its dataset");
   stopped_ = true;
 }
@@ -55,25 +70,46 @@ void SiteMachine::stop() {
 bool SiteMachine::poll() {
   if (stopped_) return false;
   if (!site_.state.exists()) handshake_.choose_founder();
+  track_isolated_writes();
   if (at_limit()) enforce_limit();
   if (!handshake_.syncing()) site_.rounds.poll();
   site_.edits.clears.set_horizon(site_.state.horizon());
   bool has_more = false;
   for (Peer& peer : peers_) {
-    peer.poll_connections();
-    handshake_.negotiate(peer);
+    poll_peer(peer);
     if (peer.link && peer.link->exchange) has_more |= peer.link->exchange->send();
     peer.log_reason();
   }
-  start_wait_.poll(finding(), site_.options.start_timeout, site_.env.now());
+  poll_start_wait();
   site_.rounds.propagate();
   announce_time();
+  announce_readiness();
   return has_more;
 }
 
-StartWait::Finding SiteMachine::finding() const {
-  if (handshake_.syncing()) return StartWait::Finding::behind;
-  return std::ranges::all_of(peers_, &Peer::has_answered) ? StartWait::Finding::all_answered : StartWait::Finding::none;
+void SiteMachine::poll_peer(Peer& peer) {
+  peer.poll_connections();
+  handshake_.negotiate(peer);
+  if (peer.link && peer.link->exchange) usual_eviction_ = site_.options.eviction;
+  peer.set_relaying(
+      std::ranges::any_of(peers_, [&](const Peer& other) { return &other != &peer && other.is_sending_backlog(); }));
+}
+
+void SiteMachine::poll_start_wait() {
+  StartWait::Finding finding{.syncing = syncs_before_serving(), .has_accepted_writes = site_.accepted_writes};
+  for (Peer& peer : peers_) peer.add_to(finding, start_wait_);
+  start_wait_.poll(finding, site_.options.start_timeout, site_.env.now());
+}
+
+void SiteMachine::announce_readiness() {
+  const Instant now = site_.env.now();
+  KnownReadiness& known = continuity_.readiness;
+  Readiness current = readiness();
+  const bool is_due = current.waiting && now - readiness_announced_at_ >= KnownReadiness::kRepeatedAfter;
+  if (!std::exchange(readiness_requested_, false) && !is_due && known.last() == current) return;
+  readiness_announced_at_ = now;
+  site_.env.announce_readiness(current);
+  known.note(std::move(current), now);
 }
 
 // A stopped replica that misses an announcement needs a full sync if its primary restarts, so there is no timer for them.
@@ -120,7 +156,7 @@ Result<> SiteMachine::try_accept(ConnectionId connection, std::string_view greet
 
 void SiteMachine::receiving(ConnectionId connection) {
   for (Peer& peer : peers_) {
-    if (peer.is_link_input(connection)) peer.link->heard_at = site_.env.now();
+    if (peer.is_link_input(connection)) peer.receiving();
   }
 }
 
@@ -158,7 +194,11 @@ bool SiteMachine::receive_on_link(Peer& peer, const Message& message) {
   } else if (const auto* piece = std::get_if<SnapshotPiece>(&message);
              piece != nullptr && asks_for_data(peer.link->stance)) {
     site_.env.receive_snapshot(peer.link->pair.input, piece->bytes, piece->last);
-    if (piece->last) stop();
+    if (piece->last) {
+      track_isolated_writes();
+      continuity_.must_purge = peer.link->relinks && continuity_.isolated_writes;
+      stop();
+    }
   } else {
     peer.close_link("the peer sent a second greeting, or data that was not requested");
   }
@@ -190,16 +230,61 @@ void SiteMachine::disconnected(ConnectionId connection, std::string_view reason)
 }
 
 DataAccess SiteMachine::data_access() const {
-  if (stopped_ || handshake_.syncing()) return DataAccess::loading;
-  return start_wait_.active() ? DataAccess::wait : DataAccess::allowed;
+  if (stopped_ || syncs_before_serving()) return DataAccess::loading;
+  return start_wait_.active() || awaits_purge_ ? DataAccess::wait : DataAccess::allowed;
+}
+
+// A cache that was serving continues until the peer's data has arrived.
+bool SiteMachine::syncs_before_serving() const {
+  return handshake_.syncing() && (start_wait_.active() || !handshake_.relinking());
+}
+
+Readiness SiteMachine::readiness() const {
+  const bool waiting =
+      syncs_before_serving() || (start_wait_.active() && start_wait_.goal() == StartWait::Goal::caught_up);
+  Readiness readiness{waiting, waiting || continuity_.must_purge || std::ranges::any_of(peers_, &Peer::is_ahead)};
+  for (const Peer& peer : peers_) {
+    if (peer.is_silent()) readiness.silent_peers.push_back(peer.name);
+  }
+  readiness.usual_eviction = usual_eviction_;
+  return readiness;
+}
+
+// A long catch-up needs room, and a site that exchanges packets is not stale.
+bool SiteMachine::may_remove_keys() const {
+  return data_access() == DataAccess::allowed ||
+         std::ranges::any_of(peers_, [](const Peer& peer) { return peer.link && peer.link->exchange; });
+}
+
+// Refusing the site link is not enough, because the evictions would be merged once the settings had been corrected.
+std::optional<std::string_view> SiteMachine::objector_to(const Eviction& eviction) const {
+  for (const Peer& peer : peers_) {
+    // A successor would evict before its first greeting.
+    const bool objects =
+        peer.has_greeted() ? peer.objects_to(eviction) : eviction.is_harsher_than(usual_eviction_.tolerance());
+    if (objects && !peer.has_agreed_to(eviction) && site_.state.standing_of(peer.name).is_member()) return peer.name;
+  }
+  return std::nullopt;
+}
+
+// The metadata of a forgotten site takes a second to settle, for which a cache needs room above its limit.
+bool SiteMachine::at_hard_limit() const {
+  return site_.store.metadata_bytes() / (site_.options.relinks() ? 2 : 1) >= site_.options.metadata_limit;
 }
 
 WriteAccess SiteMachine::write_access() const {
-  if (!at_limit()) return WriteAccess::allowed;
+  if (!at_limit() || !at_hard_limit()) return WriteAccess::allowed;
   return site_.rounds.stalled() ? WriteAccess::refused : WriteAccess::wait;
 }
 
 KeyEditor SiteMachine::edit(Key key) {
+  written_in_ = site_.state.round;
+  if (continuity_.isolated_writes) [[unlikely]]
+    continuity_.isolated_writes->add(key);
+  return open_editor(key);
+}
+
+KeyEditor SiteMachine::open_editor(Key key) {
   HOLDFAST_ASSERT(tracks_writes());
   site_.accepted_writes = true;
   if (site_.state.advanced_in != term()) site_.set_unshared();
@@ -210,6 +295,41 @@ bool SiteMachine::may_remove_expired(Key key, WallTime expiry) {
   return expiry < to_wall(site_.state.settled_time) && site_.store.open(key).header().empty();
 }
 
+// While all peers are linked, writes pay nothing for this. The metadata still names the keys from before the first suspicion.
+void SiteMachine::track_isolated_writes() {
+  constexpr size_t kSmallestFilter = 1024, kLargestFilter = size_t{32} << 20;
+  std::optional<KeyFilter>& filter = continuity_.isolated_writes;
+  const bool is_new = !std::exchange(has_tracked_, true);
+  if (continuity_.must_purge) return;
+  const auto is_forgotten = [&](const Peer& peer) { return site_.state.standing_of(peer.name).forgotten; };
+  const auto is_lost = [&](const Peer& peer) {
+    return peer.is_silent() || is_forgotten(peer) || (peer.link && peer.link->relinks) ||
+           (filter && peer.state() != PeerState::linked);
+  };
+  if (!site_.options.relinks() || !tracks_writes() || std::ranges::none_of(peers_, is_lost)) return filter.reset();
+  if (filter) return;
+  filter.emplace(std::clamp(site_.options.metadata_limit / 4, kSmallestFilter, kLargestFilter));
+  // The predecessor's filter is lost, and so is the metadata that it kept for a forgotten site.
+  if (is_new && std::ranges::any_of(peers_, is_forgotten)) return filter->add_all();
+  if (has_reached(written_in_ + kRoundsUntilDelivered)) return;
+  uint64_t cursor = 0;
+  do {
+    cursor = site_.store.scan_metadata(cursor, [&](Key key, std::string_view, bool) { filter->add(key); });
+  } while (cursor != 0);
+}
+
+// The evictions must not fill the metadata, or the sites would forget each other again. Clients do not wait for room.
+const KeyFilter* SiteMachine::keys_to_purge() {
+  if (!continuity_.must_purge || stopped_) return nullptr;
+  if (!tracks_writes()) return purged(), nullptr;
+  const bool has_room = site_.store.metadata_bytes() <= site_.options.metadata_limit / 2 || site_.rounds.stalled();
+  if (has_room && !handshake_.syncing()) return &*continuity_.isolated_writes;
+  awaits_purge_ = false;
+  return nullptr;
+}
+
+void SiteMachine::purged() { continuity_.must_purge = awaits_purge_ = false; }
+
 Result<> SiteMachine::join(std::string_view name) {
   Peer* peer = find_peer(name);
   if (peer == nullptr) return fail("no such site is configured as a peer");
@@ -218,18 +338,17 @@ Result<> SiteMachine::join(std::string_view name) {
 
 Result<> SiteMachine::forget(std::string_view name) {
   if (auto forgotten = site_.rounds.forget(name); !forgotten) return forgotten;
-  site_.env.log(Notice::Level::warning,
-                fmt::format("Site {} is no longer a member. If it has data, it needs SITE JOIN to return", name));
+  site_.env.log(
+      Notice::Level::warning,
+      fmt::format("Site {} is no longer a member. If it returns with data and is no cache, it needs SITE JOIN", name));
   close_outdated_links();
   site_.rounds.propagate();
   return {};
 }
 
-// This site's report of the next round follows its writes. A member has that report before it begins the round after,
-// and this site begins the third round once all members have reported the second.
 Result<Round> SiteMachine::begin_wait() {
   if (!site_.state.exists()) return fail("this site is not a member of a dataset yet");
-  const Round round = site_.state.round + 3;
+  const Round round = site_.state.round + kRoundsUntilDelivered;
   site_.rounds.advance_to(round);
   return round;
 }
@@ -251,7 +370,7 @@ std::vector<PeerInfo> SiteMachine::peers() const {
 }
 
 size_t SiteMachine::outbox_bytes() const {
-  size_t bytes = 0;
+  size_t bytes = continuity_.isolated_writes ? continuity_.isolated_writes->bytes() : 0;
   for (const Outbox* outbox : site_.edits.outboxes) bytes += outbox->memory();
   for (const Peer& peer : peers_) {
     if (takes_publications(peer)) bytes += peer.link->exchange->publications().bytes();
@@ -264,24 +383,33 @@ Peer* SiteMachine::find_peer(std::string_view name) {
   return found == peers_.end() ? nullptr : &*found;
 }
 
-void SiteMachine::enforce_limit() {
-  std::string_view chosen;
+std::string_view SiteMachine::site_to_forget() const {
+  std::string_view newcomer;
   bool partitioned = false;
   for (const auto& [site, report] : site_.state.reports) {
     if (site == site_.state.name || report.standing.forgotten) continue;
+    const Nanos silence = site_.rounds.silence_of(site);
     if (report.standing.is_newcomer()) {
-      chosen = site;
+      if (at_hard_limit()) newcomer = site;
+    } else if (site_.options.relinks() && silence >= kMissedHeartbeats) {
+      return site;
     } else {
-      partitioned |= site_.rounds.silence_of(site) >= kSilenceTimeout;
+      partitioned |= silence >= kSilenceTimeout;
     }
   }
   // Beyond a partition, the newcomer may long have finished its sync and accepted writes.
-  if (partitioned) chosen = {};
-  if (chosen.empty() && site_.options.limit_action == LimitAction::forget && site_.rounds.stalled() &&
-      site_.rounds.silence_of(laggard()) >= kForgetAfter) {
-    chosen = laggard();
-  }
-  if (!chosen.empty() && forget(chosen)) {
+  if (!newcomer.empty() && !partitioned) return newcomer;
+  const std::string_view slowest = laggard();
+  if (site_.options.limit_action != LimitAction::forget || slowest == site_.state.name) return {};
+  const bool is_overdue =
+      site_.options.relinks()
+          ? at_hard_limit() && site_.rounds.time_waited_for(site_.state.report_of(slowest)) >= kMissedHeartbeats
+          : site_.rounds.stalled() && site_.rounds.silence_of(slowest) >= kForgetAfter;
+  return is_overdue ? slowest : std::string_view();
+}
+
+void SiteMachine::enforce_limit() {
+  if (const std::string_view chosen = site_to_forget(); !chosen.empty() && forget(chosen)) {
     site_.env.log(
         Notice::Level::warning,
         fmt::format("Site {} was forgotten because the metadata kept for it reached site-metadata-limit", chosen));

@@ -21,7 +21,7 @@ enum class WriteAccess : uint8_t { allowed, wait, refused };
 
 class SiteMachine {
  public:
-  static constexpr Millis kForgetAfter{60'000};
+  static constexpr Millis kForgetAfter{60'000};  // A cache that relinks does not wait this long.
 
   // Drops a site state that was saved under another name. The names must be valid and distinct.
   SiteMachine(SiteOptions options, SiteEnvironment& env, SiteStore& store, SiteState& state, Takeover takeover);
@@ -48,23 +48,34 @@ class SiteMachine {
   [[nodiscard]] bool receive(ConnectionId connection, std::string_view message);
   void disconnected(ConnectionId connection, std::string_view reason);
   // The primary has pinged its replicas, or one has synced. Unlike the other events, this may occur at any time.
-  void request_announcement() { announcement_requested_ = true; }
+  void request_announcement() { announcement_requested_ = readiness_requested_ = true; }
 
   // --- Clients.
   DataAccess data_access() const;
+  Readiness readiness() const;
+  // Returns whether keys may be evicted or expired now. That is a write, which would turn a sync into a divergence.
+  bool may_remove_keys() const;
+  // Returns a member that must keep keys which these settings would evict, and has never linked under them.
+  std::optional<std::string_view> objector_to(const Eviction& eviction) const;
   // Applies the metadata limit to a client's write. The error for a refusal should name laggard().
   WriteAccess write_access() const;
   // Returns the time that decides whether keys are expired.
   WallTime now() const { return to_wall(site_.state.clock.now(site_.env.wall_now())); }
-  // Returns whether there is a site state. Without one, the next three functions must not be called.
+  // Returns whether there is a site state. Without one, the next four functions must not be called.
   bool tracks_writes() const { return site_.state.exists(); }
   KeyEditor edit(Key key);
+  void evict(Key key) { open_editor(key).evict(); }
   // Returns whether no site can extend this expired key any more. Removing it needs no editor.
   bool may_remove_expired(Key key, WallTime expiry);
   // Propagates the state record with which every transaction that changes data must end.
   void end_transaction() { site_.env.propagate(site_.record.finish(site_.state)); }
   // Queues a publication for each peer that can take it now, and drops it for the others. This may occur at any time.
   void forward(const Publication& publication);
+
+  // --- After a cache has relinked, it evicts the keys that its clients had changed, which removes them at all sites.
+  // Returns a filter of these keys if some can be evicted now.
+  const KeyFilter* keys_to_purge();
+  void purged();
 
   // --- Operators.
   // Begins to replace this site's data with the peer's. The attempt ends if the site link fails.
@@ -89,9 +100,16 @@ class SiteMachine {
   Result<> try_accept(ConnectionId connection, std::string_view greeting);
   bool receive_on_link(Peer& peer, const Message& message);
   void deliver(const Publications& publications);
-  StartWait::Finding finding() const;
+  KeyEditor open_editor(Key key);
+  void track_isolated_writes();
+  void poll_peer(Peer& peer);
+  void poll_start_wait();
+  bool syncs_before_serving() const;
+  void announce_readiness();
   void announce_time();
   bool at_limit() const { return site_.store.metadata_bytes() >= site_.options.metadata_limit; }
+  bool at_hard_limit() const;
+  std::string_view site_to_forget() const;
   void enforce_limit();
   void close_outdated_links();
 
@@ -99,7 +117,13 @@ class SiteMachine {
   Peers peers_;
   Handshake handshake_;
   StartWait start_wait_;
-  bool announcement_requested_ = true;
+  Continuity& continuity_ = site_.env.continuity();
+  Round written_in_ = site_.state.round;        // The last write of a client was in this round or earlier.
+  bool awaits_purge_ = continuity_.must_purge;  // Data commands do.
+  Eviction usual_eviction_ = continuity_.readiness.usual_eviction().value_or(site_.options.eviction);
+  Instant readiness_announced_at_;
+  bool announcement_requested_ = true, readiness_requested_ = true;
+  bool has_tracked_ = false;
   bool stopped_ = false;
 };
 

@@ -29,6 +29,47 @@ Verdict judge_stale_site(const Comparison& c) {
   return {Stance::sync, "this site is stale", true};
 }
 
+constexpr std::string_view kNotMember = "one site is not a member at the other";
+
+// Returns whether a site with this knowledge has ended the membership of that incarnation.
+bool has_dropped(const Standing& known, uint64_t incarnation) {
+  return known.incarnation > incarnation || (known.incarnation == incarnation && known.forgotten);
+}
+
+// A site forgets another because it has many writes for it, so the one that was only forgotten has less to lose. If both
+// were, the sides decide, so that all members of one side move in the same direction.
+Verdict judge_forgotten_site(const Comparison& c, bool dropped_here, bool dropped_there) {
+  const bool peer_relinks = c.their_traits && c.their_traits->relinks;
+  bool loses = dropped_there;
+  if (c.their_traits && c.own_traits.relinks != peer_relinks) {
+    loses = c.own_traits.relinks;
+  } else if (c.their_traits && dropped_here && dropped_there) {
+    const Side &own = c.own_traits.side, &theirs = c.their_traits->side;
+    loses = theirs.outweighs(own) || (theirs == own && c.peer < c.own.name);
+  }
+  if (!(loses ? c.own_traits.relinks : peer_relinks)) return {Stance::diverged, kNotMember};
+  return {.stance = loses ? Stance::join : Stance::wait,
+          .reason = loses
+                        ? "one site has forgotten the other, so this cache takes the peer's data"
+                        : "one site has forgotten the other, so the peer, which is a cache, will take this site's data",
+          .compares_sides = true};
+}
+
+Verdict judge_stranger(const Comparison& c) {
+  const Standing known = c.own.standing_of(c.peer);
+  const bool dropped_here = has_dropped(known, c.theirs.incarnation);
+  const bool dropped_there = has_dropped(c.theirs.receiver, c.own.standing_of(c.own.name).incarnation);
+  if (dropped_here || dropped_there) return judge_forgotten_site(c, dropped_here, dropped_there);
+  // Only the site that is missing the news can tell whether it may still arrive.
+  if (known.incarnation == c.theirs.incarnation) {
+    return {Stance::wait, "the peer has yet to learn from a third site that this one is a member"};
+  }
+  if (c.expects_news) {
+    return {Stance::wait, "this site has yet to learn from a third site that the peer is a member"};
+  }
+  return {Stance::diverged, kNotMember};
+}
+
 Verdict judge_same_dataset(const Comparison& c) {
   const Report known = c.own.report_of(c.peer);
   const uint64_t incarnation = c.own.standing_of(c.own.name).incarnation;
@@ -37,9 +78,7 @@ Verdict judge_same_dataset(const Comparison& c) {
       known.standing.incarnation < c.theirs.incarnation && c.theirs.receiver.is_member_as(incarnation);
   if (c.cache && missed_join && c.own.round < c.theirs.round - 1) return judge_stale_site(c);
   if (!known.standing.is_member_as(c.theirs.incarnation) || !c.theirs.receiver.is_member_as(incarnation)) {
-    const bool is_news =
-        known.standing.incarnation < c.theirs.incarnation || c.theirs.receiver.incarnation < incarnation;
-    return {is_news && c.just_met ? Stance::wait : Stance::diverged, "one site is not a member at the other"};
+    return judge_stranger(c);
   }
   if (known.standing.term > c.peer_term)
     return {Stance::wait, "the node that was reached is no longer its site's newest primary"};

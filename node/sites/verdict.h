@@ -16,15 +16,18 @@ struct Comparison {
   std::string_view peer;
   Term peer_term;
   const Status& theirs;
-  // The two primaries have only just met, so news of a membership may still be on its way through a third site.
-  bool just_met = false;
+  // News of a membership may still arrive, because the primaries have only just met or a third member is not linked.
+  bool expects_news = false;
   bool term_ends_conflict = false;
+  Traits own_traits;
+  std::optional<Traits> their_traits;
 };
 
 struct Verdict {
-  Stance stance = Stance::wait;  // wait, diverged, link or sync
+  Stance stance = Stance::wait;  // wait, diverged, link, sync, or join for a cache that relinks
   std::string_view reason;       // a static text for INFO and the server log
   bool stale = false;            // This site is more than one round behind.
+  bool compares_sides = false;   // The verdict depends on the members that the greetings have named.
 };
 
 Verdict judge_peer(const Comparison& comparison);

@@ -144,6 +144,7 @@ inline constexpr std::string_view kNodeDirectives[] = {
     "shutdown-handover-timeout",
     "shutdown-timeout",
     "site-forward-pubsub",
+    "site-leave",
     "site-limit-action",
     "site-max-clock-skew",
     "site-metadata-limit",

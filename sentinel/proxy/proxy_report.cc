@@ -29,6 +29,13 @@ std::string_view why_not_ready(const ProxyFacts& facts, const http::Request& req
   return facts.given_up ? "no primary has served within proxy-hold-time" : "";
 }
 
+// Other sites connect through the proxies, so /readyz must not depend on the catch-up.
+std::string_view why_not_caught_up(const ProxyFacts& facts, const http::Request& request) {
+  if (const std::string_view reason = why_not_ready(facts, request); !reason.empty()) return reason;
+  if (!facts.site_behind) return "the primary has not said whether its site has caught up";
+  return *facts.site_behind ? "this site is behind a peer" : "";
+}
+
 page::Html state_section(const ProxyFacts& facts) {
   const std::string_view style = facts.serving ? "writable" : facts.given_up ? "not_writable" : "failing_over";
   const std::string_view state = facts.serving    ? "is connected"
@@ -123,6 +130,8 @@ std::shared_ptr<const http::Snapshot> proxy_snapshot(std::shared_ptr<const Proxy
       "/livez", [](const http::Request& request) { return health(request.snapshot_age > kHung ? kStalled : ""); });
   snapshot->add_health_check("/readyz",
                              [facts](const http::Request& request) { return health(why_not_ready(*facts, request)); });
+  snapshot->add_health_check(
+      "/caught-up", [facts](const http::Request& request) { return health(why_not_caught_up(*facts, request)); });
   snapshot->add("/", [facts](const http::Request&) { return page::document(proxy_page(*facts)); });
   snapshot->add_live("/live", [facts](const http::Request&) { return page::parts_of(proxy_page(*facts)); });
   page::add_assets(*snapshot);

@@ -27,7 +27,8 @@ struct ProxyFacts {
   bool given_up = false;          // it has not for longer than the hold time
   bool outage_confirmed = false;  // most sentinels have no primary either
   bool stopping = false;
-  std::string problem;  // with the primary
+  std::optional<bool> site_behind;  // nothing if the primary has not said
+  std::string problem;              // with the primary
   size_t sentinels_up = 0;
   std::optional<WallSpan> certificate_validity;  // nothing without TLS
 

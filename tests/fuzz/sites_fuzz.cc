@@ -69,6 +69,7 @@ class Subject final : private SiteEnvironment {
 
   void load(std::string_view record) {
     announced_ = parse_announcement(record);
+    if (const auto readiness = parse_readiness(record)) continuity_.readiness.note(*readiness, now());
     const std::pair before(state_, store_.metadata_bytes());
     if (apply_state_record(record, state_, store_)) {
       loaded_ = true;
@@ -114,6 +115,10 @@ class Subject final : private SiteEnvironment {
   void announce_time(WallTime) override {}
   std::optional<WallTime> announced_time() const override { return announced_; }
   void deliver(const Publication&) override {}
+  void announce_readiness(const Readiness& readiness) override {
+    if (parse_readiness(encode_readiness(readiness)) != readiness) require(fail("a readiness changes on its way"));
+  }
+  Continuity& continuity() override { return continuity_; }
   ConnectionId dial(std::string_view, std::string) override { return input_ = ++last_connection_; }
   void send(ConnectionId, std::string) override {}
   bool has_room(ConnectionId) const override { return true; }
@@ -129,6 +134,7 @@ class Subject final : private SiteEnvironment {
   MetadataSweep sweep_;
   std::optional<WallTime> announced_;
   bool loaded_ = false;
+  Continuity continuity_;
   std::optional<SiteMachine> machine_;
 };
 

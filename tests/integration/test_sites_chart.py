@@ -37,6 +37,10 @@ def test_the_nodes_get_their_peers_and_room_for_metadata() -> None:
     assert pod_templates(objects)[1] == pod_templates(render({}))[1], "the proxies would restart"
 
 
+def test_a_retiring_release_tells_its_nodes_to_leave() -> None:
+    assert "site-leave yes" in render({"sites": {"leave": True}})["ConfigMap", NAME]["data"]["node.conf"].splitlines()
+
+
 def test_other_sites_reach_only_the_proxies() -> None:
     values, policy = site(service={"loadBalancerSourceRanges": ["203.0.113.0/24"]}), {"networkPolicy": {"enabled": True, "sites": REMOTE}}
     assert helm("lint", "--strict", values={**values, **policy}).returncode == 0
@@ -61,6 +65,7 @@ def test_the_site_user_can_come_from_existing_secrets(users: str, source: tuple[
 
 @pytest.mark.parametrize("values, named", [
     (site(name=""), "without sites.name"),
+    (site(leave=True), "sites.leave"),
     (site(name="two words"), "sites.name"),
     (site(peers={"tokyo": ["no-port"]}), "sites.peers.tokyo"),
     (site(peers={"two words": ["a:1"]}), "sites.peers"),

@@ -185,8 +185,9 @@ def test_eviction_removes_keys_everywhere_and_leaves_the_cache_full(space: Works
         writer, receiver = sites.start()
         before = identities(sites)
         for site in sites:
-            if limited in (site.name, "both"):
-                site("CONFIG", "SET", "maxmemory", site.primary.info("memory")["used_memory"] + 8 * MB)
+            room = 8 * MB if limited in (site.name, "both") else 14 * MB
+            site("CONFIG", "SET", "maxmemory", site.primary.info("memory")["used_memory"] + room)
+        sites.wait_linked()
         call(receiver.replicas[0], "CONFIG", "SET", "maxmemory", 4 * MB)
         fill(writer, "key", 20_000, "v" * 1000)
         sites.wait_settled()
@@ -197,7 +198,10 @@ def test_eviction_removes_keys_everywhere_and_leaves_the_cache_full(space: Works
 def test_eviction_keeps_up_with_a_catch_up(space: Workspace) -> None:
     with Sites(space, CACHE + "maxmemory-policy allkeys-lru\nmaxmemory-eviction-tenacity 0\n") as sites:
         paris, virginia = sites.start()
-        virginia("CONFIG", "SET", "maxmemory", virginia.primary.info("memory")["used_memory"] + 4 * MB)
+        for site in sites:
+            site("CONFIG", "SET", "maxmemory", virginia.primary.info("memory")["used_memory"] + 4 * MB)
+        sites.wait_linked()
+        paris("CONFIG", "SET", "maxmemory", 0)  # A site may raise it without its peers.
         with sites.partition(paris):
             fill(paris, "key", 20_000, "v" * 1000)
         sizes = []

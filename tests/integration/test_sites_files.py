@@ -201,9 +201,9 @@ def test_clients_cannot_change_the_site_state(space: Workspace) -> None:
 
 
 @pytest.mark.parametrize("form", FORMATS)
-def test_a_backup_without_site_name_is_an_ordinary_server(space: Workspace, form: str) -> None:
+def test_a_backup_that_leaves_its_site_is_an_ordinary_server(space: Workspace, form: str) -> None:
     unpack(space, ARCHIVES[-1], form)
-    node = space.node("paris0", FORMATS[form])
+    node = space.node("paris0", FORMATS[form] + "site-leave yes\n")
     assert call(node, "GET", "counter") == "15"
     keys = call(node, "DBSIZE")
     pipeline(node, [("XADD", "stream", "*", "a", 1), ("PEXPIRE", "counter", 1)])

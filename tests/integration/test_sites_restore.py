@@ -232,7 +232,7 @@ def test_a_site_that_starts_from_its_backup_syncs(space: Workspace, persistence:
 
 
 def test_a_cache_syncs_if_its_file_is_from_before_the_peer_joined(space: Workspace) -> None:
-    with Sites(space, CACHE + "site-start-timeout 60000\n") as sites:
+    with Sites(space, CACHE + "site-start-timeout 60000\nsite-limit-action refuse\n") as sites:
         paris, virginia = delete_after_backup(sites)
         virginia("SITE", "FORGET", "paris")
         sites.wait_state("diverged")

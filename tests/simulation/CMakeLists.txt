@@ -39,7 +39,8 @@ file(GLOB node_sources CONFIGURE_DEPENDS node/*.cc)
 simulation_library(simulated_nodes SOURCES ${node_sources} LIBRARIES simulated_sentinels node_role)
 
 # The sites and their network, apart from the tests, so that mutations.py can replace them.
-set(site_sources sites/client.cc sites/faults.cc sites/model_primary.cc sites/oracle.cc sites/primary.cc sites/world.cc)
+set(site_sources sites/client.cc sites/faults.cc sites/model_primary.cc sites/oracle.cc sites/primary.cc
+                 sites/safeguards.cc sites/world.cc)
 simulation_library(simulated_sites SOURCES ${site_sources} LIBRARIES simulation_kit node_sites)
 
 simulator(simulation sentinel simulated_sentinels)

@@ -118,6 +118,8 @@
 {{- if $sites.peers | default dict | values | compact }}
 {{- fail "sites.peers has no effect without sites.name. Set both or neither." }}
 {{- end }}
+{{- else if $sites.leave }}
+{{- fail "sites.leave is for a site that retires. Remove either it or sites.name." }}
 {{- else if not .Values.auth.enabled }}
 {{- fail "sites.name exposes the proxies outside the cluster, where anyone could use them without a password. Set auth.enabled." }}
 {{- else if or (eq $replicas 1) (not .Values.proxy.replicas) }}

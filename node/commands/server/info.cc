@@ -473,7 +473,8 @@ class Wanted {
 
 std::string info_text(Node& node, std::span<const std::string_view> sections) {
   const HotKeys& hot_keys = node.statistics().hot_keys();
-  const Wanted wanted(sections, node.site().configured, hot_keys.tracking() != nullptr || hot_keys.is_live());
+  const bool is_site = node.site().configured || site_service(node.site()) == SiteService::unnamed;
+  const Wanted wanted(sections, is_site, hot_keys.tracking() != nullptr || hot_keys.is_live());
   const ProcessFacts facts = node.process().facts();
   InfoWriter out;
   if (wanted.has("server")) server_section(out, node, facts);

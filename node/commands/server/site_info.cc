@@ -39,6 +39,9 @@ std::string site_info(const SiteFacts& facts) {
   field("site_round", facts.round);
   field("site_links_up", peers_in("linked"));
   field("site_links_diverged", peers_in("diverged"));
+  field("site_caught_up", facts.service == SiteService::caught_up ? 1 : 0);
+  field("site_serving", facts.service == SiteService::caught_up || facts.service == SiteService::behind ? 1 : 0);
+  field("site_missing_name", facts.missing_name);
   field("site_metadata_keys", facts.metadata_keys);
   field("site_metadata_bytes", facts.metadata_bytes);
   field("site_metadata_limit", facts.metadata_limit);

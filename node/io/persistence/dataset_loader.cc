@@ -166,7 +166,7 @@ Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path
   if (expired == Expired::drop) load.drop_expired_at = clock_.wall_now();
   if (kind == LoadKind::restore) load.limits_with = nullptr;  // The present settings stay.
   load.load_site_tables = loads_site_state(kind);
-  load.is_site = load.load_site_tables && !options_.site.name.empty();
+  load.is_site = load.load_site_tables && (!options_.site.name.empty() || !options_.site.leave);
   load.on_progress = [serve = serve_while_loading(size, &keys != &node_->keys()), &loaded_up_to](uint64_t bytes) {
     if (loaded_up_to) loaded_up_to(bytes);
     return serve(bytes);

@@ -8,6 +8,7 @@
 #include "node/engine/admission.h"
 #include "node/engine/cluster_control.h"
 #include "node/engine/evictor.h"
+#include "node/engine/site_control.h"
 #include "node/engine/statistics.h"
 #include "node/metrics/node_health.h"
 #include "node/page/node_page.h"
@@ -77,6 +78,10 @@ void FactsPublisher::add_health(NodeHealth& health) {
   health.writes =
       node.admission().write_status().add(Obstacle::loading, !health.started);  // the load may not have begun
   health.waits = node.admission().write_waits();
+  const SiteService service = site_service(node.site());
+  health.site_behind = service != SiteService::caught_up;
+  health.site_waiting = service == SiteService::waiting;
+  health.site_unnamed = service == SiteService::unnamed;
   if (const auto& loading = node.loading(); loading && loading->total_bytes > 0) {
     health.loading_progress = static_cast<double>(loading->loaded_bytes) / static_cast<double>(loading->total_bytes);
   }

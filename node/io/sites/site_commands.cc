@@ -40,6 +40,7 @@ Result<> SiteDriver::check_active() const {
   if (node_.is_replica()) return fail("this node is a replica");
   if (!group_.is_confirmed_primary()) return fail("this node is not a confirmed primary");
   if (sync_.installing() || node_.loading()) return fail("this node is replacing its dataset");
+  if (keeps_state()) return fail("the data of this node belongs to site {}; correct site-name", dataset_.state().name);
   if (group_.stream_frozen()) return fail("writes are paused on this node");
   if (machine_ == nullptr) return fail("this node has not started its site links yet");
   return {};
@@ -90,6 +91,19 @@ void SiteDriver::forward(const sites::Publication& publication) {
   publications_.dropped += machine_options().peers.size();
 }
 
+SiteService SiteDriver::service() const {
+  const sites::KnownReadiness& known = continuity_.readiness;
+  if (machine_ != nullptr) {
+    if (machine_->data_access() != sites::DataAccess::allowed) return SiteService::waiting;
+    return machine_->readiness().behind ? SiteService::behind : SiteService::caught_up;
+  }
+  if (!node_.is_replica() && keeps_state()) return SiteService::unnamed;
+  const bool waits =
+      node_.is_replica() ? known.replica_waits(node_.site().has_state) : !known.last() || known.last()->waiting;
+  if (waits && node_.site().configured) return SiteService::waiting;
+  return known.last() && known.last()->behind && !name_removed_ ? SiteService::behind : SiteService::caught_up;
+}
+
 SiteFacts SiteDriver::facts() const {
   const sites::SiteState& state = dataset_.state();
   SiteFacts facts{.name = settings_.name,
@@ -99,7 +113,9 @@ SiteFacts SiteDriver::facts() const {
                   .syncs = syncs_,
                   .sent_bytes = connections_.sent_bytes(),
                   .received_bytes = connections_.received_bytes(),
-                  .publications = publications_};
+                  .publications = publications_,
+                  .service = site_service(node_.site())};
+  if (facts.service == SiteService::unnamed) facts.missing_name = state.name;
   if (node_.site().has_state) {
     facts.metadata_keys = dataset_.metadata_keys();
     facts.metadata_bytes = dataset_.metadata_bytes();

@@ -7,6 +7,7 @@
 #include "common/log/log.h"
 #include "node/engine/evictor.h"
 #include "node/engine/link_control.h"
+#include "node/eviction/policy.h"
 #include "node/io/replication/replication_host.h"
 #include "node/proxy/stream_record.h"
 #include "node/replication/replication_log.h"
@@ -81,12 +82,12 @@ SiteDriver::SiteDriver(const Parts& parts)
 void SiteDriver::configure() {
   node_.site().configured |= !settings_.name.empty();
   options_changed_ = true;
-  if (node_.site().configured) wake();
+  if (node_.site().configured || node_.site().has_state) wake();
 }
 
 Result<> SiteDriver::check_name() const {
   const sites::SiteState& state = dataset_.state();
-  if (!is_named_primary() || !state.exists() || state.name == settings_.name) return {};
+  if (!is_named_primary() || !state.exists() || state.name == settings_.name || settings_.leave) return {};
   return fail(
       "the data belongs to site {}, and would diverge under another name. To leave that site, set site-name to '' first",
       state.name);
@@ -132,9 +133,14 @@ void SiteDriver::step() {
 bool SiteDriver::run_parts() {
   bool has_more = false;
   update_machine();
+  if (node_.is_replica() && !node_.loading()) {
+    has_been_replica_ = true;
+    continuity_.readiness.poll_replica(node_.role_control().link_up(), settings_.start_timeout, now());
+  }
   if (machine_ != nullptr && may_propagate()) {
     connections_.deliver(*machine_);
-    has_more = machine_->poll();
+    has_more = outdated_keys_.purge_some(node_, *machine_);
+    has_more |= machine_->poll();
     dataset_.state_changed();
   }
   // Packets leave free pages behind, which a measurement returns to the system if memory is short.
@@ -166,20 +172,23 @@ void SiteDriver::request_background_work() {
 void SiteDriver::update_machine() {
   if (machine_ != nullptr && applied_.name != settings_.name) stop();
   if (node_.loading() || sync_.installing()) return;
-  if (settings_.name.empty()) {
-    node_.site().configured = detached_ = false;
-    drop_unnamed_state();
-  }
+  name_removed_ = settings_.name.empty() && (name_removed_ || node_.site().configured);
+  if (settings_.name.empty()) node_.site().configured = detached_ = false;
+  settle_name();
+  // Without its site state, the cache sends none of those evictions, and syncs once the settings match.
+  if (std::exchange(has_evicted_too_much_, false) && machine_ != nullptr) drop_state();
   if (!may_propagate()) return;
   if (std::exchange(must_propagate_drop_, false) && !node_.site().has_state) {
     sites::StateRecordWriter record;
     record.state_replaced();
     propagate(record.finish(dataset_.state()));
   }
-  if (settings_.name.empty()) return;
-  if (machine_ != nullptr && !options_changed_ && applied_.cache == group_.is_cache()) return;
+  if (settings_.name.empty() || keeps_state()) return;
+  if (machine_ != nullptr && !options_changed_ && applied_.cache == group_.is_cache() &&
+      applied_.eviction == eviction())
+    return;
 
-  options_changed_ = false;
+  options_changed_ = warned_of_name_ = warned_of_eviction_ = false;
   applied_ = machine_options();
   connections_.set_peers(settings_.peers);
   if (machine_ != nullptr) return machine_->configure(applied_);
@@ -188,27 +197,56 @@ void SiteDriver::update_machine() {
   sites::SiteEnvironment& environment = *this;
   machine_ = std::make_unique<sites::SiteMachine>(applied_, environment, dataset_.store(), dataset_.state(), takeover);
   dataset_.set_machine(machine_.get());
+  outdated_keys_ = {};
 }
 
-// Nothing records the writes of such a primary, so its data could later merge as if they had not happened.
-void SiteDriver::drop_unnamed_state() {
-  if (node_.site().configured || !node_.site().has_state || !group_.is_confirmed_primary()) return;
-  log::warning(
-      "This primary has no site-name, so its data no longer belongs to site {}. To return, it needs site-name and SITE "
-      "JOIN, which replaces its data.",
-      dataset_.state().name);
+bool SiteDriver::name_differs() const {
+  if (!node_.site().has_state || machine_ != nullptr || detached_) return false;
+  // Until the next step, a name that CONFIG SET has removed still counts.
+  return settings_.name.empty() ? !node_.site().configured : settings_.name != dataset_.state().name;
+}
+
+// A template without the name, or with a wrong one, must not make the site diverge. A cache that has a name just syncs,
+// and a single node without persistence is looking at a backup, whose file it does not change.
+bool SiteDriver::keeps_state() const {
+  if (settings_.leave || name_removed_ || !name_differs()) return false;
+  return !group_.is_cache() || (settings_.name.empty() && (has_been_replica_ || group_.epoch() != 0));
+}
+
+// Nothing records the writes of a primary without its name, so its data could later merge as if they had not happened.
+void SiteDriver::settle_name() {
+  if (!name_differs() || !group_.is_confirmed_primary()) return;
+  const std::string& site = dataset_.state().name;
+  if (keeps_state()) {
+    if (std::exchange(warned_of_name_, true)) return;
+    log::warning(
+        "This primary has the data of site {0}, but not its site-name, so it accepts no writes. Set site-name to {0}, or "
+        "set site-leave to yes to take the data out of that site for good.",
+        site);
+  } else if (settings_.name.empty() && (settings_.leave || name_removed_)) {
+    log::warning(
+        "This primary has no site-name, so its data no longer belongs to site {}. To return, it needs site-name and SITE "
+        "JOIN, which replaces its data.",
+        site);
+    drop_state();
+  }
+}
+
+void SiteDriver::drop_state() {
+  stop();
   dataset_.drop();
   must_propagate_drop_ = true;
 }
 
 void SiteDriver::promoted() {
-  drop_unnamed_state();
+  settle_name();
   if (node_.site().configured || must_propagate_drop_) wake();
 }
 
 void SiteDriver::demoted() {
   stop();
-  detached_ = must_propagate_drop_ = false;
+  detached_ = must_propagate_drop_ = continuity_.must_purge = false;
+  continuity_.isolated_writes.reset();
 }
 
 void SiteDriver::sync_installed(const Result<>& result) {
@@ -241,11 +279,35 @@ sites::SiteOptions SiteDriver::machine_options() const {
                              .metadata_limit = metadata_limit(),
                              .limit_action = forgets ? sites::LimitAction::forget : sites::LimitAction::refuse,
                              .start_timeout = settings_.start_timeout,
-                             .max_clock_skew = settings_.max_clock_skew};
+                             .max_clock_skew = settings_.max_clock_skew,
+                             .eviction = eviction()};
   for (const SitePeer& peer : settings_.peers) {
     if (peer.name != settings_.name) options.peers.push_back(peer.name);
   }
   return options;
+}
+
+sites::Eviction SiteDriver::eviction() const {
+  using Scope = sites::Eviction::Scope;
+  const EvictionPolicy policy = node_.config().eviction_policy;
+  const uint64_t maxmemory = node_.config().max_memory_bytes;
+  if (policy == EvictionPolicy::noeviction) return {};
+  return {only_volatile(policy) ? Scope::expiring_keys : Scope::all_keys,
+          maxmemory == 0 ? sites::Eviction::kUnlimited : maxmemory};
+}
+
+// CONFIG SET evicts before the next step, so this does not rely on the machine's options.
+bool SiteDriver::prepare_eviction() {
+  const std::optional<std::string_view> peer = machine_ == nullptr ? std::nullopt : machine_->objector_to(eviction());
+  if (!peer) return true;
+  has_evicted_too_much_ = applied_.cache;
+  if (!std::exchange(warned_of_eviction_, true)) {
+    log::warning(
+        "This site's maxmemory and maxmemory-policy would evict keys that site {} must keep. Until they match, {}.",
+        *peer, applied_.cache ? "this cache serves on its own, and then it syncs" : "it evicts nothing");
+  }
+  wake();
+  return applied_.cache;
 }
 
 uint64_t SiteDriver::metadata_limit() const {
@@ -299,6 +361,17 @@ void SiteDriver::deliver(const sites::Publication& publication) {
   node_.effects().push_last({Effect::kNoDb, command}, Effects::Reach::replicas);
   node_.effects().flush();
   parts_.server.request_turn_end();
+}
+
+void SiteDriver::announce_readiness(const sites::Readiness& readiness) {
+  if (parts_.stream.feed_ping(StreamRecord::begin(StreamRecord::Kind::site_readiness) +
+                              sites::encode_readiness(readiness)))
+    parts_.server.request_turn_end();
+}
+
+void SiteDriver::readiness_announced(std::string_view body) {
+  has_been_replica_ = true;
+  if (auto readiness = sites::parse_readiness(body)) continuity_.readiness.note(std::move(*readiness), now());
 }
 
 sites::ConnectionId SiteDriver::dial(std::string_view peer, std::string greeting) {

@@ -14,6 +14,7 @@
 #include "node/engine/node.h"
 #include "node/engine/site_control.h"
 #include "node/io/background/background_driver.h"
+#include "node/io/sites/outdated_keys.h"
 #include "node/io/sites/site_connections.h"
 #include "node/io/sites/site_group.h"
 #include "node/io/sites/site_sync.h"
@@ -64,6 +65,9 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   SiteFacts facts() const override;
   bool forwards(std::string_view channel) const override;
   void forward(const sites::Publication& publication) override;
+  SiteService service() const override;
+  bool prepare_eviction() override;
+  void readiness_announced(std::string_view body) override;
   void hello(server::Session& session, std::string_view greeting) override;
   void wait(server::Session& session, Millis timeout) override;
   void join(server::Session& session, std::string_view peer) override;
@@ -86,7 +90,11 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   bool may_propagate() const;
   bool is_named_primary() const { return !settings_.name.empty() && !node_.is_replica(); }
   void update_machine();
-  void drop_unnamed_state();
+  bool name_differs() const;
+  bool keeps_state() const;
+  void settle_name();
+  void drop_state();
+  sites::Eviction eviction() const;
   void request_background_work();
   void promoted();
   void demoted();
@@ -115,6 +123,8 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   void announce_time(WallTime time) override;
   std::optional<WallTime> announced_time() const override { return dataset_.announced_time().at(now()); }
   void deliver(const sites::Publication& publication) override;
+  void announce_readiness(const sites::Readiness& readiness) override;
+  sites::Continuity& continuity() override { return continuity_; }
   sites::ConnectionId dial(std::string_view peer, std::string greeting) override;
   void send(sites::ConnectionId id, std::string message) override { connections_.send(id, message); }
   bool has_room(sites::ConnectionId id) const override { return connections_.has_room(id); }
@@ -132,9 +142,11 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   SiteReplayer replayer_{dataset_};
   SiteWaits waits_{node_};
   HiddenKeyScan hidden_keys_;
+  OutdatedKeys outdated_keys_;
   SiteGroup group_;
   SiteConnections connections_;
   SiteSync sync_;
+  sites::Continuity continuity_;
   std::unique_ptr<sites::SiteMachine> machine_;
   const SlicePlanner::TaskId sweep_task_, flush_task_;
 
@@ -148,6 +160,10 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   bool options_changed_ = false;
   bool detached_ = false;             // The next machine founds a new dataset.
   bool must_propagate_drop_ = false;  // The replicas and the AOF still have a site state that this primary has dropped.
+  bool name_removed_ = false;         // CONFIG SET has removed the site-name, which tells the node to leave its site.
+  bool has_been_replica_ = false;
+  bool warned_of_name_ = false, warned_of_eviction_ = false;
+  bool has_evicted_too_much_ = false;  // This cache has evicted keys that a peer must keep.
   bool drain_has_sent_all_ = false;
   uint64_t syncs_ = 0;
   sites::PublicationCounts publications_;  // apart from those of the current machine

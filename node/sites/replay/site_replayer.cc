@@ -4,6 +4,7 @@
 
 #include "common/log/log.h"
 #include "node/engine/node.h"
+#include "node/engine/site_control.h"
 #include "node/formats/sites/saved_site.h"
 #include "node/proxy/stream_record.h"
 #include "node/sites/lists/list_positions.h"
@@ -44,6 +45,13 @@ bool SiteReplayer::apply_record(Call& call) {
   if (record->kind == RecordKind::site_entries || record->kind == RecordKind::site_snapshot) {
     const Result<> loaded = call.origin == Origin::log ? load_from_base(dataset_, *record) : Result<>();
     loaded ? call.reply.ok() : call.reply.error("ERR Bad data format: " + loaded.error().text);
+    return true;
+  }
+  if (record->kind == RecordKind::site_readiness) {
+    SiteControl* control = call.node.site().control;
+    if (call.origin == Origin::primary && control != nullptr) control->readiness_announced(record->body);
+    call.monitored = true;
+    call.reply.ok();
     return true;
   }
   if (record->kind != RecordKind::site_state && record->kind != RecordKind::list_positions) return false;

@@ -181,11 +181,11 @@ size_t SiteDataset::uncounted_bytes() const {
 
 // While the primary compares itself with its peers, a write would turn an automatic sync into a divergence.
 bool SiteDataset::records_changes() const {
-  return machine_ != nullptr && state_.exists() && machine_->data_access() == sites::DataAccess::allowed;
+  return machine_ != nullptr && state_.exists() && machine_->may_remove_keys();
 }
 
 void SiteDataset::evicting(int db, std::string_view key) {
-  machine_->edit({db, key}).evict();
+  machine_->evict({db, key});
   has_evicted_ = true;
 }
 

@@ -11,6 +11,7 @@
 #include "node/engine/blocking.h"
 #include "node/engine/client_state.h"
 #include "node/engine/node.h"
+#include "node/engine/site_control.h"
 #include "node/sites/site_machine.h"
 #include "node/sites/store/site_dataset.h"
 #include "node/sites/writes/cell_recorder.h"
@@ -31,7 +32,11 @@ constexpr WriteRule kUndeclaredWrite{WriteRule::Kind::refused, {}, "sites cannot
 DataAccess data_access(const SiteDataset& dataset) {
   if (const sites::SiteMachine* machine = dataset.machine()) return machine->data_access();
   Node& node = dataset.node();
-  if (!node.site().configured || node.is_replica()) return DataAccess::allowed;
+  if (!node.site().configured) return DataAccess::allowed;
+  const SiteService service = site_service(node.site());
+  if (service == SiteService::unnamed || (node.is_replica() && service != SiteService::waiting))
+    return DataAccess::allowed;
+  if (node.is_replica()) return DataAccess::wait;
   // A fence can last indefinitely. Once strict mode refuses writes, it also decides which reads are served.
   const WriteStatus role = node.role_control().write_status(node.server().now());
   return role.has(Obstacle::fenced) && role.has(Obstacle::too_few_voters) ? DataAccess::allowed : DataAccess::wait;
@@ -43,6 +48,16 @@ bool tracks_writes(const SiteDataset& dataset) {
 
 WriteAccess write_access(const SiteDataset& dataset) {
   return tracks_writes(dataset) ? dataset.machine()->write_access() : WriteAccess::allowed;
+}
+
+bool is_unnamed(const SiteDataset& dataset) {
+  return dataset.machine() == nullptr && site_service(dataset.node().site()) == SiteService::unnamed;
+}
+
+std::string unnamed_error(std::string_view site) {
+  return fmt::format(
+      "MISCONF This node has the data of site {0}, but not its site-name, so it accepts no writes. Set site-name to {0}, or set site-leave to yes to take the data out of that site for good.",
+      site);
 }
 
 bool uses_data(const Request& request) {
@@ -108,7 +123,7 @@ WriteStatus SiteRecorder::add_obstacles(WriteStatus status) const {
   return status.add(Obstacle::read_only, dataset_.node().is_replica())
       .add(Obstacle::loading, data == DataAccess::loading)
       .add(Obstacle::site_limit, writes == WriteAccess::refused)
-      .add(Obstacle::site_wait, data == DataAccess::wait || writes == WriteAccess::wait);
+      .add(Obstacle::site_wait, data == DataAccess::wait || writes == WriteAccess::wait || is_unnamed(dataset_));
 }
 
 bool SiteRecorder::unhindered(const Request& request) const {
@@ -118,6 +133,8 @@ bool SiteRecorder::unhindered(const Request& request) const {
 }
 
 std::optional<std::string> SiteRecorder::refusal(const Request& request) const {
+  if (((request.flags & command::kWrite) != 0 || request.spec().has(command::kWrite)) && is_unnamed(dataset_))
+    return unnamed_error(dataset_.state().name);
   if (!dataset_.node().site().configured && !tracks_writes(dataset_)) return std::nullopt;
   const bool from_client = request.from == Request::From::client;
   if (from_client && uses_data(request) && data_access(dataset_) == DataAccess::loading)
@@ -169,7 +186,7 @@ void SiteRecorder::run(Call& call) {
   } else if (tracks_writes(dataset_)) {
     parts().has_written = true;
     parts().cells.run(call);
-  } else if (call.node.site().configured || call.node.is_replica()) {
+  } else if (call.node.site().configured || call.node.is_replica() || is_unnamed(dataset_)) {
     postpone_write(call);
   } else {
     dataset_.drop();  // Replicas do the same when they get this write without a state record.

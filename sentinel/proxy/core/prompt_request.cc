@@ -31,4 +31,25 @@ bool begins_with_site_hello(std::string_view input) {
   }
 }
 
+bool has_only_reads(std::string_view input) {
+  constexpr size_t kLongestChecked = 1024 * 1024;
+  static constexpr std::string_view kReads =
+      " bitcount bitfield_ro bitpos dbsize dump echo eval_ro evalsha_ro exec exists expiretime fcall_ro geodist geohash geopos "
+      "georadius_ro georadiusbymember_ro geosearch get getbit getrange hexists hget hgetall hkeys hlen hmget hrandfield "
+      "hscan hstrlen hvals info json.arrindex json.arrlen json.get json.mget json.objkeys json.objlen json.resp "
+      "json.strlen json.type keys lcs lindex llen lpos lrange mget multi object pexpiretime ping pttl randomkey scan "
+      "scard sdiff select sinter sintercard sismember smembers smismember sort_ro srandmember sscan strlen substr sunion "
+      "time touch ttl type zcard zcount zdiff zinter zintercard zlexcount zmscore zrandmember zrange zrangebylex "
+      "zrangebyscore zrank zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion ";
+  if (input.size() > kLongestChecked) return false;
+  while (!input.empty()) {
+    resp::RequestParser parser;
+    if (parser.parse(input, {}) != resp::RequestParser::Status::request || parser.args().empty()) return false;
+    const std::string name = to_lower(parser.args()[0]);
+    if (name.contains(' ') || !kReads.contains(' ' + name + ' ')) return false;
+    input.remove_prefix(parser.consumed());
+  }
+  return true;
+}
+
 }  // namespace holdfast::sentinel::proxy

@@ -11,4 +11,8 @@ bool expects_prompt_reply(std::string_view input);
 // Returns whether the input begins with SITE HELLO, after any AUTH requests.
 bool begins_with_site_hello(std::string_view input);
 
+// Returns whether the input consists of whole requests that are known to change nothing, so that any primary may execute them again.
+// The input must not begin within a transaction.
+bool has_only_reads(std::string_view input);
+
 }  // namespace holdfast::sentinel::proxy

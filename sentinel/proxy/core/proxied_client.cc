@@ -150,7 +150,9 @@ void ProxiedClient::greet(const Greeting& greeting, Instant now) {
       "PROXY", subcommand, link::kVersion, greeting.origin, greeting.local ? "LOCAL" : "REMOTE", hold_time};
   std::string claim;
   if (claim_) {
-    claim_->in_flight = sent_ > answered_;
+    // The kept input begins with any open transaction.
+    const std::string_view kept = input_from(keep_).substr(0, sent_ - keep_);
+    claim_->in_flight = sent_ > answered_ && (kept.size() < sent_ - keep_ || !has_only_reads(kept));
     words.emplace_back(claim = link::text_of(*claim_));
   }
   if (!greeting.certified_users.empty()) words.insert(words.end(), {link::kCertified, greeting.certified_users});

@@ -44,6 +44,9 @@ ProxyServer::ProxyServer(boost::asio::io_context& io, const Clock& clock, const 
       trunks_(io, clock, options.max_memory, [this] { request_turn(); }),
       primary_(Upstream::Context{io, clock, options, passwords, outgoing_encryption_, trunks_, *this}),
       reads_(Upstream::Context{io, clock, options, passwords, outgoing_encryption_, trunks_, *this}, sentinels_, *this),
+      site_probe_(io, {.source_address = options.bind_source_addr,
+                       .encryption = outgoing_encryption_,
+                       .limits = {.max_bulk = 64 * 1024, .max_items = 64}}),
       buffer_(MemoryBudget::kMaxRead),
       confirm_timer_(io),
       sweep_timer_(io) {
@@ -470,6 +473,8 @@ void ProxyServer::sweep() {
   facts_.stopping = draining_since_.has_value();
   facts_.sentinels_up = sentinels_.locator().sentinels_up();
   if (options_.http_port != 0) {
+    if (facts_.primary) site_probe_.poll(*facts_.primary, now_);
+    facts_.site_behind = site_probe_.site().transform([](auto site) { return site == link::NodeStatus::Site::behind; });
     facts_.certificate_validity = tls_.certificate_validity();
     http_->set_passwords(passwords_.for_http());
     http_->publish(proxy_snapshot(std::make_shared<const ProxyFacts>(facts_)));

@@ -18,6 +18,7 @@
 #include "sentinel/proxy/io/proxy_passwords.h"
 #include "sentinel/proxy/io/read_router.h"
 #include "sentinel/proxy/io/sentinel_links.h"
+#include "sentinel/proxy/io/site_probe.h"
 #include "sentinel/proxy/io/upstream.h"
 #include "sentinel/proxy/proxy_report.h"
 
@@ -108,6 +109,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   TrunkPool trunks_;
   Upstream primary_;
   ReadRouter reads_;
+  SiteProbe site_probe_;
   Outage outage_{options_.hold_time}, read_outage_{options_.hold_time};
   link::RunningNotice last_notice_;  // that was evidence
   link::RunningNotice running_;      // the last notice of any kind; the node repeats it for a process that takes over

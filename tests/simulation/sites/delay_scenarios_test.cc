@@ -120,7 +120,7 @@ TEST(SitesScenario, ASiteThatHasStartedWithAFastClockRecoversOnceItIsCorrected) 
   });
 }
 
-TEST(SitesScenario, ASiteReportsItsOwnFutureTimeWhileThePeersPacketsWait) {
+TEST(SitesScenario, ASiteReportsItsOwnFutureTimeAfterAllClocksWereCorrected) {
   play_linked({.faults = Faults::network}, [](Scenario& s) {
     s.sites[a].skew = s.sites[b].skew = Seconds(40);
     s.pass(Seconds(3));
@@ -129,10 +129,21 @@ TEST(SitesScenario, ASiteReportsItsOwnFutureTimeWhileThePeersPacketsWait) {
     s.set(b, "waiting");
     s.sites[a].skew = s.sites[b].skew = {};
     s.pass(Seconds(3));
-    s.expect(s.get(a) == "shared");
+    s.expect(s.get(a) == "waiting");
     s.expect(s.says(a, b, "writes from the future") && s.says(b, a, "writes from the future"));
     s.pass(Seconds(40));
     s.expect(s.get(a) == "waiting" && s.at(a).peer(b).reason.empty() && s.at(b).peer(a).reason.empty());
+  });
+}
+
+TEST(SitesScenario, AClockThatStepsBackDoesNotStopIncomingWrites) {
+  play_linked({.faults = Faults::network}, [](Scenario& s) {
+    s.pass(Seconds(2));
+    s.sites[a].skew = Seconds(-60);
+    s.pass(Seconds(3));
+    s.set(b, "value");
+    s.turn();
+    s.expect(s.get(a) == "value" && s.says(a, b, "If the clock is wrong then set it"));
   });
 }
 

@@ -33,9 +33,12 @@ class RandomHistory : public World {
     run_period(pick({0, 40}));
     founded_ = true;
     if (chance(0.15)) {
-      configure([&](SiteOptions& options) {
-        options.metadata_limit = 300;
-        if (settings.cache && has_disasters()) options.limit_action = LimitAction::forget;
+      configure([](SiteOptions& options) { options.metadata_limit = 300; });
+    }
+    if (settings.cache && has_disasters() && chance(0.8)) {
+      configure([limit = pick<size_t>({300, 1 << 20})](SiteOptions& options) {
+        options.metadata_limit = limit;
+        options.limit_action = LimitAction::forget;
       });
     }
     for (int period = 0; period < 2; ++period) run_period(110);
@@ -58,7 +61,12 @@ class RandomHistory : public World {
       for (ModelPrimary* primary : processes()) run_process(*primary, load);
       transmit(true);
     }
+    correct_eviction();
     settle();
+  }
+
+  void correct_eviction() {
+    for (int site = 0; site < settings.sites; ++site) set_eviction(site, {});
   }
 
   void run_process(ModelPrimary& primary, double load) {
@@ -104,6 +112,10 @@ class RandomHistory : public World {
       note("the network and the disks recover");
       heal();
       for (ModelPrimary* primary : processes()) primary->disk_full = false;
+    } else if (choice < 70) {
+      note("the eviction settings of {} change", site_name(site));
+      set_eviction(site,
+                   {pick({Eviction::Scope::expiring_keys, Eviction::Scope::all_keys}), pick<uint64_t>({10, 90, 100})});
     } else if (choice < 87) {
       note("connections to {} are interrupted", site_name(site));
       for (auto& [id, connection] : connections) {
@@ -125,7 +137,9 @@ class RandomHistory : public World {
       return;
     }
     if (has_sentinels_) ++sites[site].epoch;
-    if (outcome.starts % 3 == 0) sites[site].announced_time = {};  // The next primary has just loaded its data.
+    const bool has_just_loaded = outcome.starts % 3 == 0;
+    if (has_just_loaded) sites[site].announced_time = {};
+    if (!has_just_loaded) sites[site].heard_readiness = at(site).announced;
     if (chance(0.2)) {
       at(site).replica_absent = false;
       at(site).replicate();

@@ -44,7 +44,10 @@ Primary::Primary(World& world, int site, Dataset dataset)
     : world(world),
       site(site),
       label(fmt::format("{}{}", site_name(site), ++world.outcome.starts)),
-      data(std::move(dataset)) {}
+      data(std::move(dataset)) {
+  if (auto heard = std::exchange(world.sites[site].heard_readiness, std::nullopt))
+    continuity_.readiness.note(std::move(*heard), world.now());
+}
 
 void Primary::close_all() {
   for (const auto& [id, connection] : world.connections) close(id);
@@ -56,13 +59,29 @@ void Primary::start(Takeover takeover) {
   known_dataset_ = data.state.dataset;
   first_round_ = known_round_ = data.state.round;
   written_ = joining_ = false;
+  safeguards.started(*this, takeover == Takeover::incomplete && !continuity_.readiness.last());
   machine.emplace(world.sites[site].options, *this, data.store, data.state, takeover);
   end_event();
 }
 
 void Primary::poll() {
+  purge();
   machine->poll();
   end_event();
+  Safeguards::check_after_poll(*this);
+}
+
+void Primary::purge() {
+  const KeyFilter* filter = machine->keys_to_purge();
+  if (filter == nullptr) return;
+  std::vector<OwnedKey> outdated;
+  for (const auto& [key, value] : data.store.values) {
+    if (filter->may_contain(key)) outdated.push_back(key);
+  }
+  begin_transaction();
+  for (const OwnedKey& key : outdated) Command(*this, key).evict();
+  end_transaction();
+  machine->purged();
 }
 
 void Primary::notice_changes() {
@@ -81,6 +100,7 @@ void Primary::notice_changes() {
 void Primary::end_event() {
   flush();
   if (const auto checked = machine->check_invariants(); !checked) world.fail("{}: {}", label, checked.error().text);
+  safeguards.check(*this);
 }
 
 void Primary::flush() {
@@ -131,6 +151,7 @@ bool Primary::begin_merge() {
 
 void Primary::end_merge() {
   ++world.outcome.packets;
+  safeguards.check_merge(*this, arriving_on_->eviction);
   const Settings& settings = world.settings;
   const Writes arrived = arriving_on_->conveyed.front() & ~data.writes;
   if (arrived.none() && data.store.changed.empty()) return;
@@ -248,6 +269,7 @@ void Primary::send(ConnectionId id, std::string message) {
   }
   const auto* packet = std::get_if<Packet>(&*parsed);
   connection.conveyed.push_back(packet != nullptr ? conveyed_by(*packet, connection) : Writes());
+  if (packet != nullptr) connection.eviction = safeguards.eviction();
   connection.gate.push_back({gate_offset(), std::move(message)});
 }
 

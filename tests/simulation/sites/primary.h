@@ -11,6 +11,7 @@
 #include "node/sites/metadata_sweep.h"
 #include "node/sites/site_machine.h"
 #include "tests/simulation/sites/oracle.h"
+#include "tests/simulation/sites/safeguards.h"
 
 namespace holdfast::simulation::sites {
 
@@ -53,6 +54,7 @@ struct Connection {
   std::deque<Writes> conveyed;  // by each message at the gate or on the wire
   std::optional<Writes> batch_writes;
   Round batch_round = 0;
+  Eviction eviction;  // of the callee, when it last sent a packet
   // Only the site state of a snapshot travels as bytes; its values are taken from here.
   std::unique_ptr<Dataset> snapshot;
   std::vector<std::string> pieces;
@@ -98,6 +100,8 @@ class Primary : public SiteEnvironment {
   void announce_time(WallTime time) final;
   std::optional<WallTime> announced_time() const final;
   void deliver(const Publication& publication) final { subscriber(publication); }
+  void announce_readiness(const Readiness& readiness) final { announced = readiness; }
+  Continuity& continuity() final { return continuity_; }
   ConnectionId dial(std::string_view peer, std::string greeting) final;
   void send(ConnectionId id, std::string message) final;
   bool has_room(ConnectionId id) const final;
@@ -113,6 +117,8 @@ class Primary : public SiteEnvironment {
   std::optional<SiteMachine> machine;
   size_t log_lines = 0;
   std::function<void(const Publication&)> subscriber = [](const Publication&) {};
+  std::optional<Readiness> announced;
+  Safeguards safeguards;
 
  protected:
   void start(Takeover takeover);
@@ -129,10 +135,12 @@ class Primary : public SiteEnvironment {
   virtual void install(Dataset synced) = 0;
 
   void notice_changes();
+  void purge();
   Writes conveyed_by(const Packet& packet, Connection& connection);
   void note_removals(Key key);
   void finish_sync(Connection& connection);
 
+  Continuity continuity_;
   std::vector<std::string> records_;
   int depth_ = 0;
   MetadataSweep sweep_;

@@ -127,6 +127,17 @@ void World::restart(int site, Dataset data, Takeover takeover, bool old_continue
   others.push_back(std::move(old));
 }
 
+void World::promote_replica(int site, Takeover takeover) {
+  sites[site].heard_readiness = at(site).announced;
+  restart(site, at(site).replica, takeover);
+}
+
+void World::set_eviction(int site, Eviction eviction) {
+  sites[site].options.eviction = eviction;
+  at(site).safeguards.set_eviction(eviction);
+  at(site).machine->configure(sites[site].options);
+}
+
 ModelPrimary& World::start_clone(int site) {
   others.push_back(std::make_unique<ModelPrimary>(*this, site, at(site).replica, Takeover::incomplete));
   others.back()->role = Primary::Role::clone;
@@ -185,6 +196,12 @@ void World::join_diverged_sites() {
   for (Primary* primary : primaries()) {
     if (primary->site == donor || primary->peer(donor).state != PeerState::diverged) continue;
     if (settings.faults != Faults::disasters) fail("{} has diverged: {}", primary->label, primary->peer(donor).reason);
+    const SiteState &own = primary->data.state, &theirs = primary_of(donor)->data.state;
+    const bool forgotten = own.standing_of(theirs.name).forgotten && theirs.standing_of(own.name).forgotten;
+    const bool has_news = own.standing_of(theirs.name).incarnation != theirs.standing_of(theirs.name).incarnation;
+    if (sites[donor].options.relinks() && own.dataset == theirs.dataset && forgotten &&
+        primary->peer(donor).reason.starts_with("one site is not a member") && !has_news)
+      fail("the cache {} needs an operator: {}", primary->label, primary->peer(donor).reason);
     (void)primary->join(donor);
   }
 }

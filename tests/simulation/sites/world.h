@@ -6,6 +6,7 @@
 //     what the oracle promises.
 //   - No uncommitted write leaves a strict site, and no clone gets more than a greeting.
 //   - No automatic sync discards what a persistent site has accepted, and SITE WAIT does not return early.
+//   - The properties in safeguards.h hold.
 // Checked after the faults have ended:
 //   - All sites link. The operator runs SITE JOIN only at a site that reports divergence.
 //   - All sites have exactly the same data, which the oracle promises.
@@ -53,7 +54,8 @@ struct Outcome : BasicOutcome {
 struct Site {
   SiteOptions options;
   Millis skew{0};
-  TimeEstimate announced_time;  // Its nodes share this, until a test makes them forget it.
+  TimeEstimate announced_time;               // Its nodes share this, until a test makes them forget it.
+  std::optional<Readiness> heard_readiness;  // by the node that becomes its next primary
   int announcements = 0;
   uint64_t epoch = 0;
   std::unique_ptr<ModelPrimary> primary;
@@ -93,6 +95,9 @@ class World : public Simulation {
   // Gives a site a new primary with this data. The old one stops, unless `old_continues`.
   void restart(int site, Dataset data, Takeover takeover = Takeover::incomplete, bool old_continues = false);
   ModelPrimary& start_clone(int site);
+  // Promotes the replica, which has heard the primary's readiness.
+  void promote_replica(int site, Takeover takeover);
+  void set_eviction(int site, Eviction eviction);
   // Changes the options of all sites.
   void configure(const std::function<void(SiteOptions&)>& change);
 

@@ -1,0 +1,153 @@
+"""A site that is behind says so, a mistake at one site cannot damage another, and caches relink unattended."""
+
+import contextlib
+
+import pytest
+
+from deployments import Refused, decoded
+from differential import Bare
+from harness import Server, Workspace, patience, poll
+from prometheus_server import fetch
+from sites import AOF, CACHE, RDB, Site, Sites, call, pipeline
+
+pytestmark = pytest.mark.ours
+LRU = "maxmemory-policy allkeys-lru\n"
+MB = 1 << 20
+
+
+def wait_check(server: Server, path: str, status: int) -> None:
+    poll(lambda: fetch(server.http_port, path)[0] == status, 60, f"{path} of {server.name} returns {status}", 0.05)
+
+
+def fill(site: Site, prefix: str, count: int, size: int = 1000) -> None:
+    for first in range(0, count, 500):
+        pipeline(site.entry, [("SET", f"{prefix}:{key}", "v" * size) for key in range(first, first + 500)])
+
+
+def wait_reason(site: Site, peer: Site, text: str) -> None:
+    poll(lambda: text in site.peer(peer).get("reason", ""), 60, f"{site} says {text}", 0.05)
+
+
+def test_no_node_of_a_returning_site_serves_before_it_has_caught_up(space: Workspace) -> None:
+    with Sites(space, "site-start-timeout 600000\n", paris="node", virginia="classic") as sites, contextlib.ExitStack() as stack:
+        paris, virginia = sites.start(http=True)
+        paris("SET", "session", "valid")
+        sites.wait_settled()
+        for node in virginia.nodes:
+            call(node, "SAVE")
+        with sites.partition(paris):
+            virginia.kill()
+            paris("DEL", "session")
+            virginia.start(http=True).wait_whole()
+            servers = [*virginia.nodes, virginia.proxy]
+            for server in servers:
+                wait_check(server, "/caught-up", 503)
+            for node in virginia.nodes:
+                wait_check(node, "/readyz", 503)
+                wait_check(node, "/joinedz", 200)
+            wait_check(virginia.proxy, "/readyz", 200)
+            wait_check(virginia.primary, "/primary", 200)
+            assert 'holdfast_site_caught_up{site_name="virginia"} 0' in fetch(virginia.primary.http_port, "/metrics")[1]
+            poll(lambda: "is behind" in call(virginia.sentinels[0], "SENTINEL", "API", "status"), 60, "the status says so", 0.1)
+            clients = [stack.enter_context(contextlib.closing(Bare(server.port, patience(60)))) for server in servers]
+            for client in clients:
+                client.send("GET", "session")
+        assert [decoded(client.read()) for client in clients] == [None] * 4
+        for server in servers:
+            wait_check(server, "/caught-up", 200)
+
+
+def test_a_caches_crash_neither_waits_for_a_lost_peer_nor_disconnects_a_reader(space: Workspace) -> None:
+    with Sites(space, CACHE + "site-start-timeout 600000\n", paris="classic", virginia="node") as sites:
+        paris, virginia = sites.start()
+        paris("SET", "key", 1)
+        sites.wait_settled()
+        virginia.kill()
+        with contextlib.closing(Bare(paris.proxy.port, patience(60))) as client:
+            assert decoded(client.call("GET", "key")) == "1"
+            primary = paris.primary
+            primary.pause()
+            client.send("GET", "key")
+            assert decoded(client.read()) == "1"
+            primary.kill()
+
+
+def test_a_small_cache_does_not_link_with_a_site_that_never_evicts(space: Workspace) -> None:
+    with Sites(space, "site-start-timeout 100\n") as sites:
+        paris, virginia = sites
+        virginia.conf += f"{LRU}maxmemory 8mb\n"
+        paris.start()("SET", "key", 1)
+        virginia.start()
+        wait_reason(paris, virginia, "site virginia evicts any key above 8388608 bytes but site paris never evicts")
+        wait_reason(virginia, paris, "maxmemory-policy")
+        assert virginia("DBSIZE") == 0
+        virginia("CONFIG", "SET", "maxmemory-policy", "noeviction")
+        sites.wait_settled()
+
+
+@pytest.mark.parametrize("persistence", [RDB, CACHE], ids=["persistent", "cache"])
+def test_a_mistaken_maxmemory_deletes_nothing_at_the_peer_even_once_it_is_corrected(space: Workspace, persistence: str) -> None:
+    with Sites(space, f"{persistence}{LRU}maxmemory 64mb\n") as sites:
+        paris, virginia = sites.start()
+        fill(paris, "key", 10_000)
+        sites.wait_settled()
+        virginia("CONFIG", "SET", "maxmemory", 6 * MB)
+        virginia.primary.wait_log("would evict keys that site paris must keep")
+        wait_reason(paris, virginia, "maxmemory")
+        virginia("CONFIG", "SET", "maxmemory", 56 * MB)
+        sites.wait_settled()
+        paris("CONFIG", "SET", "maxmemory", 512 * MB)
+        assert paris("SITE", "WAIT", 0) == 1
+        assert [site("DBSIZE") for site in sites] == [10_000, 10_000]
+
+
+@pytest.mark.parametrize("name", ["", "virgina"], ids=["missing", "misspelt"])
+@pytest.mark.parametrize("persistence", [RDB, AOF], ids=["rdb", "aof"])
+def test_a_start_without_the_right_name_keeps_the_site_state(space: Workspace, persistence: str, name: str) -> None:
+    with Sites(space, persistence) as sites:
+        paris, virginia = sites.start()
+        with sites.partition(paris):
+            virginia("INCR", "counter")
+            virginia.primary.stop()
+        virginia.configured = False
+        node = virginia.start_node(0, *(("--site-name", name) if name else ()), http=True)
+        with pytest.raises(Refused, match="MISCONF .* Set site-name to virginia"):
+            virginia("INCR", "counter")
+        wait_check(node, "/readyz", 503)
+        assert (virginia("GET", "counter"), node.info("default")["site_missing_name"]) == ("1", "virginia")
+        node.stop()
+        virginia.configured = True
+        virginia.start()
+        paris("INCR", "counter")
+        sites.wait_settled()
+        assert (paris("GET", "counter"), virginia.info()["site_syncs"]) == ("2", 0)
+
+
+def test_a_promoted_replica_without_the_name_waits_until_it_is_told_to_leave(space: Workspace) -> None:
+    with Sites(space, CACHE, paris="pair", virginia="node") as sites:
+        paris, _ = sites.start()
+        paris.nodes[1].stop()
+        paris.configured = False
+        replica = paris.start_node(1)
+        paris.wait_whole()
+        call(replica, "REPLICAOF", "NO", "ONE")
+        with pytest.raises(Refused, match="site-leave"):
+            call(replica, "EVAL", "return redis.call('SET', 'key', 1)", 0)
+        assert replica.info("sites")["site_dataset"]
+        assert pipeline(replica, [("CONFIG", "SET", "site-leave", "yes"), ("XADD", "stream", "1-1", "a", 1)]) == ["OK", "1-1"]
+        assert not replica.info("sites")["site_dataset"]
+
+
+def test_caches_relink_and_keep_the_invalidations_of_both_sides(space: Workspace) -> None:
+    with Sites(space, CACHE + "site-metadata-limit 100kb\n") as sites:
+        paris, virginia = sites.start()
+        paris("MSET", "paris", "old", "virginia", "old")
+        sites.wait_settled()
+        with sites.partition(paris):
+            for site, other in (paris, virginia), (virginia, paris):
+                site("DEL", site.name)
+                fill(site, site.name, 5000, 1)
+                poll(lambda: site.peer(other)["member"] == 0, 60, f"{site} has forgotten its peer")
+        sites.wait_settled()
+        assert virginia("MGET", "paris", "virginia") == [None, None]
+        assert len(virginia("KEYS", "paris:*")) > 4000

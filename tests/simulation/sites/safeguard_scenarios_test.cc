@@ -1,0 +1,264 @@
+// Scripted histories in which a site returns, has the wrong settings, or relinks as a cache.
+#include <gtest/gtest.h>
+
+#include "tests/simulation/sites/scenario.h"
+
+namespace holdfast::simulation::sites {
+namespace {
+
+constexpr Settings kSlowLinks{.faults = Faults::failovers, .whole_batches = false, .window = 1};
+constexpr Key kLastKey{1, "zz"};
+
+void isolate(Scenario& s, int site) {
+  for (int peer = 0; peer < s.settings.sites; ++peer) s.partition(site, peer);
+}
+
+// Isolates site a, and gives b writes that take 20 s to send.
+void fall_behind(Scenario& s) {
+  s.configure([](SiteOptions& options) { options.packet_bytes = 1; });
+  s.set(b, "valid", kLastKey);
+  s.settle();
+  isolate(s, a);
+  s.pass(Seconds(15));
+  for (int key = 0; key < 200; ++key) s.set(b, "value", {0, std::to_string(key)});
+  Command(s.at(b), kLastKey).remove();
+}
+
+bool serves(Scenario& s) { return s.machine(a).data_access() == DataAccess::allowed; }
+
+void expect_service_only_when_current(Scenario& s) {
+  s.expect(!serves(s) && s.machine(a).readiness().behind);
+  s.run_until([&] { return serves(s); });
+  s.expect(s.get(a, kLastKey) == "missing" && s.get(a, {0, "199"}) == "value" && !s.machine(a).readiness().behind);
+}
+
+TEST(SitesScenario, AStartWaitsForTheWholeCatchUpEvenAcrossAFailover) {
+  for (const bool fails_over : {false, true}) {
+    play_linked(kSlowLinks, [&](Scenario& s) {
+      fall_behind(s);
+      s.restart(a, s.at(a).replica);
+      s.heal();
+      s.pass(Seconds(12));
+      if (fails_over) s.promote_replica(a, Takeover::complete);
+      expect_service_only_when_current(s);
+    });
+  }
+}
+
+TEST(SitesScenario, ACatchUpIncludesWhatThePeerWroteMeanwhile) {
+  play_linked(kSlowLinks, [](Scenario& s) {
+    fall_behind(s);
+    s.restart(a, s.at(a).replica);
+    s.heal();
+    s.pass(Seconds(12));
+    for (int key = 0; key < 30; ++key) s.set(b, "value", {0, fmt::format("late{}", key)});
+    expect_service_only_when_current(s);
+    s.expect(s.at(a).data.writes == s.at(b).data.writes);
+  });
+}
+
+TEST(SitesScenario, AStartAlsoWaitsForACatchUpThatAPeerRelays) {
+  play_linked({.sites = 3, .faults = Faults::failovers, .whole_batches = false, .window = 1}, [](Scenario& s) {
+    isolate(s, c);
+    s.configure([](SiteOptions& options) { options.packet_bytes = 1; });
+    s.pass(Seconds(15));
+    for (int key = 0; key < 200; ++key) s.set(c, "value", {0, std::to_string(key)});
+    s.heal();
+    s.partition(a, c);
+    s.restart(a, s.at(a).replica);
+    s.run_until([&] { return serves(s); });
+    s.expect(s.at(a).data.store.key_count() > 190);
+  });
+}
+
+TEST(SitesScenario, APeerThatAnswersLateStopsAStartedSiteButNotASurvivor) {
+  for (const bool is_survivor : {false, true}) {
+    play_linked(kSlowLinks, [&](Scenario& s) {
+      fall_behind(s);
+      s.restart(a, s.at(a).replica);
+      s.run_until([&] { return serves(s); });
+      increment(s.at(a));
+      s.pass(is_survivor ? StartWait::kLateAnswer : Seconds(3));
+      s.expect(!s.machine(a).readiness().behind);
+      s.heal();
+      s.run_until([&] { return s.at(a).peer(b).state == PeerState::catching_up; });
+      s.turn();
+      if (!is_survivor) return expect_service_only_when_current(s);
+      s.expect(serves(s) && s.machine(a).readiness().behind);
+    });
+  }
+}
+
+TEST(SitesScenario, AStalledCatchUpEndsTheStartWaitUntilItAdvances) {
+  play_linked(kSlowLinks, [](Scenario& s) {
+    fall_behind(s);
+    s.restart(a, s.at(a).replica);
+    s.heal();
+    s.pass(Seconds(8));
+    s.at(a).disk_full = true;
+    s.pass(Seconds(6));
+    s.expect(serves(s) && s.machine(a).readiness().behind);
+    s.at(a).disk_full = false;
+    s.pass(Millis(300));
+    expect_service_only_when_current(s);
+  });
+}
+
+TEST(SitesScenario, AfterAHealedPartitionASiteServesButSaysThatItIsBehind) {
+  play_linked(kSlowLinks, [](Scenario& s) {
+    fall_behind(s);
+    s.heal();
+    s.run_until([&] { return s.at(a).announced->behind; });
+    s.run_until([&] {
+      s.expect(serves(s));
+      return !s.at(a).announced->behind;
+    });
+    s.expect(s.get(a, kLastKey) == "missing");
+  });
+}
+
+TEST(SitesScenario, AFailoverWaitsNeitherInACacheNorForAPeerThatWasSilent) {
+  for (const bool cache : {false, true}) {
+    for (const bool was_silent : {false, true}) {
+      play_linked({.cache = cache}, [&](Scenario& s) {
+        s.pass(Seconds(2));
+        s.partition(a, b);
+        if (was_silent) s.pass(Seconds(3));
+        s.promote_replica(a, Takeover::incomplete);
+        s.turn();
+        s.expect(serves(s) == (cache || was_silent));
+      });
+    }
+  }
+}
+
+constexpr Eviction lru(uint64_t maxmemory) { return {Eviction::Scope::all_keys, maxmemory}; }
+
+TEST(SitesScenario, OnlyTheSiteWhoseEvictionHasChangedMustHoldItBack) {
+  play_linked({}, [](Scenario& s) {
+    s.set_eviction(b, lru(100));
+    s.expect(s.machine(b).objector_to(lru(100)) == "a");
+    s.pass(Seconds(2));
+    s.expect(s.says(a, b, "maxmemory-policy") && s.says(b, a, "maxmemory-policy") && s.machine(b).readiness().behind);
+    s.set_eviction(a, lru(90));
+    s.run_until([&] { return s.both_are(PeerState::linked); });
+    s.set_eviction(a, lru(1000));
+    s.run_until([&] { return s.both_are(PeerState::linked); });
+    s.set_eviction(a, {});
+    s.pass(Seconds(2));
+    s.expect(s.both_are(PeerState::connecting) && !s.machine(b).objector_to(lru(100)));
+    s.set_eviction(b, {});
+  });
+}
+
+TEST(SitesScenario, ASuccessorWithOtherSettingsHoldsBackEvictionBeforeItsFirstGreeting) {
+  play_linked({}, [](Scenario& s) {
+    s.sites[a].options.eviction = lru(100);
+    s.promote_replica(a, Takeover::complete);
+    s.expect(s.machine(a).objector_to(lru(100)) == "b");
+    s.set_eviction(a, {});
+  });
+}
+
+TEST(SitesScenario, ASmallSiteNeitherFoundsNorSyncs) {
+  play({}, [](Scenario& s) {
+    s.set_eviction(a, lru(1000));
+    s.set_eviction(b, lru(100));
+    s.pass(Seconds(10));
+    s.expect(!s.state(a).exists() && !s.state(b).exists() && s.says(a, b, "above 100 bytes"));
+    s.set_eviction(b, lru(900));
+    s.settle();
+    s.sites[b].options.eviction = lru(100);
+    s.restart(b, {});
+    s.pass(Seconds(10));
+    s.expect(!s.state(b).exists() && s.says(b, a, "above 1000 bytes"));
+  });
+}
+
+void make_relinking(Scenario& s) {
+  s.configure([](SiteOptions& options) { options.metadata_limit = 800, options.limit_action = LimitAction::forget; });
+  s.settle();
+}
+
+// Writes at these sites for 15 s, which takes their metadata beyond the limit.
+void write_for_long(Scenario& s, const std::vector<int>& sites) {
+  for (int turn = 0; turn < 75; ++turn) {
+    for (const int site : sites) {
+      s.expect(s.at(site).accepts_writes());
+      s.set(site, "value", {0, fmt::format("{}:{}", site_name(site), turn)});
+    }
+    s.pass(Millis(200));
+  }
+}
+
+TEST(SitesScenario, CachesRelinkUnattendedAndServeNoKeyThatEitherSideHasInvalidated) {
+  for (const int count : {2, 3, 5}) {
+    play_linked({.sites = count, .cache = true}, [&](Scenario& s) {
+      make_relinking(s);
+      std::vector<int> all;
+      for (int site = 0; site < count; ++site) all.push_back(site);
+      s.set(a, "untouched");
+      for (const int site : all) s.set(a, "old", {1, site_name(site)});
+      s.settle();
+      // The first two of five sites stay together.
+      for (int site = count == 5 ? 2 : 0; site < count; ++site) isolate(s, site);
+      for (const int site : all) Command(s.at(site), {1, site_name(site)}).remove();
+      write_for_long(s, all);
+      s.heal();
+      s.settle();
+      s.expect(s.outcome.joins == 0 && s.outcome.syncs > 0 && s.outcome.syncs <= 2 * all.size());
+      for (const int site : all) s.expect(s.get(a, {1, site_name(site)}) == "missing");
+      s.expect(s.get(b) == "untouched");
+    });
+  }
+}
+
+TEST(SitesScenario, AFailoverOfTheLosingCacheRevivesNoKey) {
+  play_linked({.cache = true}, [](Scenario& s) {
+    make_relinking(s);
+    s.set(a, "old");
+    s.settle();
+    s.partition(a, b);
+    Command(s.at(b), kKey).remove();
+    write_for_long(s, {a, b});
+    s.promote_replica(b, Takeover::incomplete);
+    s.settle();
+    s.expect(s.outcome.joins == 0 && s.get(a) == "missing");
+  });
+}
+
+TEST(SitesScenario, ACacheThatWasOnlyAwayTakesTheSurvivorsData) {
+  play_linked({.cache = true}, [](Scenario& s) {
+    make_relinking(s);
+    s.set(a, "old");
+    s.settle();
+    s.partition(a, b);
+    s.set(b, "new");
+    write_for_long(s, {b});
+    s.settle();
+    s.expect(s.outcome.joins == 0 && s.outcome.syncs == 1 && s.get(a) == "new");
+  });
+}
+
+TEST(SitesScenario, ASiteThatIsAddedDuringAPartitionHasNotDiverged) {
+  play({.sites = 3}, [](Scenario& s) {
+    s.settle();
+    Dataset first = s.at(a).data, second = s.at(b).data;
+    for (Dataset* data : {&first, &second}) data->state.reports.erase("c");
+    s.partition(a, b);
+    s.restart(a, first);
+    s.restart(b, second);
+    s.partition(b, c);
+    s.restart(c, {});
+    s.run_until([&] { return s.at(c).peer(a).state == PeerState::linked; });
+    s.heal();
+    s.partition(a, b);
+    s.pass(Seconds(30));
+    s.expect(s.says(b, c, "third site") && s.at(c).peer(b).state == PeerState::comparing);
+    s.settle();
+    s.expect(s.outcome.joins == 0);
+  });
+}
+
+}  // namespace
+}  // namespace holdfast::simulation::sites

@@ -1,0 +1,57 @@
+#include "tests/simulation/sites/safeguards.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "tests/simulation/sites/world.h"
+
+namespace holdfast::simulation::sites {
+
+void Safeguards::started(Primary& primary, bool from_files) {
+  World& world = primary.world;
+  set_eviction(world.sites[primary.site].options.eviction);
+  started_at_ = world.now();
+  owed_.clear();
+  // A disaster can replace a peer's data.
+  if (!from_files || !primary.data.state.exists() || world.settings.faults == Faults::disasters) return;
+  for (int site = 0; site < world.settings.sites; ++site) {
+    const Primary* peer = world.sites[site].primary.get();
+    if (site != primary.site && peer != nullptr) owed_[site] = {peer->label, peer->data.writes};
+  }
+}
+
+void Safeguards::set_eviction(const Eviction& eviction) {
+  eviction_ = eviction;
+  smallest_maxmemory_ = std::min(smallest_maxmemory_, eviction.maxmemory);
+}
+
+void Safeguards::check(Primary& primary) {
+  if (!owed_.empty() && primary.machine->data_access() == DataAccess::allowed) check_first_service(primary);
+}
+
+void Safeguards::check_after_poll(Primary& primary) {
+  const SiteMachine& machine = *primary.machine;
+  const SiteOptions& options = primary.world.sites[primary.site].options;
+  if (primary.role != Primary::Role::current || !options.relinks()) return;
+  if (machine.write_access() == WriteAccess::refused && machine.laggard() != options.name)
+    primary.world.fail("the cache {} refuses writes because of site {}", primary.label, machine.laggard());
+}
+
+void Safeguards::check_first_service(Primary& primary) {
+  World& world = primary.world;
+  const std::map<int, Debt> owed = std::exchange(owed_, {});
+  if (world.now() - started_at_ >= world.sites[primary.site].options.start_timeout || !world.others.empty()) return;
+  for (const auto& [site, debt] : owed) {
+    const Primary* peer = world.sites[site].primary.get();
+    if (peer != nullptr && peer->label == debt.label && !includes(primary.data.writes, debt.writes))
+      world.fail("{} serves before it has caught up with {}", primary.label, debt.label);
+  }
+}
+
+void Safeguards::check_merge(Primary& primary, const Eviction& sender) const {
+  const bool evicts = sender.scope != Eviction::Scope::no_keys;
+  if (evicts && (sender.scope > eviction_.scope || sender.maxmemory < smallest_maxmemory_ / 2))
+    primary.world.fail("{} merges from a site that evicts keys which it must keep", primary.label);
+}
+
+}  // namespace holdfast::simulation::sites
