@@ -121,7 +121,7 @@ holdfast_library(node/commands/json DEPENDS common/base common/resp common/comma
 holdfast_library(node/commands DEPENDS common/server common/handlers node/engine node/commands/json ${command_families})
 
 holdfast_unit(node_io ASIO)
-holdfast_library(node/io/background ASIO DEPENDS common/memory common/time common/log common/process common/net
+holdfast_library(node/io/background ASIO DEPENDS common/memory common/time common/fs common/log common/process common/net
                  node/types node/keyspace node/eviction node/background node/engine)
 holdfast_library(node/io/persistence ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/net node/cluster/slots node/keyspace node/formats/primitives node/formats/rdb
@@ -141,7 +141,7 @@ holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/t
                  common/config common/hello common/tls common/http node/cluster/core node/snapshot node/replication
                  node/role node/metrics node/page node/options node/engine node/commands/server node/io/background
                  node/io/persistence node/io/replication node/io/role node/scripting/lua common/quorum common/server
-                 common/access common/handlers node/proxy node/settings)
+                 common/access common/handlers node/keyspace node/eviction node/proxy node/settings)
 holdfast_library(node/io/cluster ASIO DEPENDS common/base common/time common/fs common/log common/resp common/process
                  common/config common/net common/server node/cluster/slots node/cluster/wire node/cluster/core
                  common/memory node/cluster/routing node/cluster/role node/tracking node/options node/engine node/io/role

@@ -53,6 +53,7 @@ class MutableText {
 
   // Like memory::hold() for the whole text, which must not be empty, but also works if the text is not mapped.
   std::shared_ptr<const void> hold() const;
+  bool is_held() const { return block_ != nullptr && block_->shared(); }
 
   // Replaces the content with `bytes` if a new text would need the same size class and the block is not held. Otherwise
   // returns false and changes nothing.

@@ -30,9 +30,16 @@ std::optional<uint64_t> cpu_quota_of(FileSystem& fs, const std::string& group) {
 }  // namespace
 
 unsigned allowed_cpus(std::string_view cpu_list) {
-  if (const auto listed = parse_cpu_list(cpu_list)) return static_cast<unsigned>(CPU_COUNT(&*listed));
-  cpu_set_t cpus;
-  return ::sched_getaffinity(0, sizeof cpus, &cpus) == 0 ? static_cast<unsigned>(CPU_COUNT(&cpus)) : 1;
+  cpu_set_t present;
+  if (::sched_getaffinity(0, sizeof present, &present) != 0) return 1;
+  cpu_set_t allowed = present;
+  // The list may name CPUs that do not exist or belong to another cpuset, and only the kernel knows which.
+  const auto listed = parse_cpu_list(cpu_list);
+  if (listed && ::sched_setaffinity(0, sizeof *listed, &*listed) == 0) {
+    (void)::sched_getaffinity(0, sizeof allowed, &allowed);
+    (void)::sched_setaffinity(0, sizeof present, &present);
+  }
+  return static_cast<unsigned>(CPU_COUNT(&allowed));
 }
 
 unsigned usable_cpus(FileSystem& fs, unsigned allowed) {

@@ -7,7 +7,7 @@
 
 namespace holdfast::process {
 
-// Returns the number of CPUs in `cpu_list` (as for use_cpus), or if that is empty, of those that this thread may run on.
+// Returns the number of CPUs that this thread could run on after use_cpus(cpu_list).
 unsigned allowed_cpus(std::string_view cpu_list);
 
 // Returns `allowed`, or the whole CPUs in the lowest quota of the process's control groups (a container's limit,

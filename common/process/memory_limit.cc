@@ -24,13 +24,16 @@ std::optional<uint64_t> number_in(FileSystem& fs, const std::string& path, std::
   return std::nullopt;
 }
 
-// In v2, the kernel throttles a group above memory.high almost to a halt, so that is a limit too.
 // In v1, memory.stat also covers the groups above, which a container cannot see.
-std::optional<uint64_t> limit_of_group(FileSystem& fs, const std::string& group) {
-  const auto max = number_in(fs, group + "/memory.max"), high = number_in(fs, group + "/memory.high");
-  if (max || high) return std::min(max.value_or(UINT64_MAX), high.value_or(UINT64_MAX));
-  if (const auto limit = number_in(fs, group + "/memory.stat", "hierarchical_memory_limit ")) return limit;
-  return number_in(fs, group + "/memory.limit_in_bytes");
+uint64_t hard_limit_of_group(FileSystem& fs, const std::string& group) {
+  if (const auto limit = number_in(fs, group + "/memory.max")) return *limit;
+  if (const auto limit = number_in(fs, group + "/memory.stat", "hierarchical_memory_limit ")) return *limit;
+  return number_in(fs, group + "/memory.limit_in_bytes").value_or(UINT64_MAX);
+}
+
+// In v2, the kernel throttles a group above memory.high almost to a halt, but does not kill it.
+uint64_t soft_limit_of_group(FileSystem& fs, const std::string& group) {
+  return number_in(fs, group + "/memory.high").value_or(UINT64_MAX);
 }
 
 // The kernel frees a group's inactive page cache when memory is short, so that does not count as used.
@@ -56,8 +59,10 @@ MemoryLimit memory_limit(FileSystem& fs) {
   // /proc/meminfo comes first because LXC shows a container's limit there. A sandbox may hide the file.
   MemoryLimit lowest{.bytes = machine_memory(fs, "MemTotal:").value_or(physical_memory())};
   for (const std::string& group : control_groups(fs, "memory")) {
-    const auto limit = limit_of_group(fs, group);
-    if (limit && *limit < lowest.bytes) lowest = {.bytes = *limit, .of_control_group = true};
+    const uint64_t hard = hard_limit_of_group(fs, group), limit = std::min(hard, soft_limit_of_group(fs, group));
+    lowest.of_control_group |= limit < lowest.bytes;
+    lowest.bytes = std::min(lowest.bytes, limit);
+    lowest.hard_bytes = std::min(lowest.hard_bytes, hard);
   }
   return lowest;
 }
@@ -70,9 +75,9 @@ uint64_t memory_limit_bytes() {
 uint64_t available_memory(FileSystem& fs) {
   uint64_t available = machine_memory(fs, "MemAvailable:").value_or(UINT64_MAX);
   for (const std::string& group : control_groups(fs, "memory")) {
-    const auto limit = limit_of_group(fs, group);
-    if (!limit || *limit >= physical_memory()) continue;
-    available = std::min(available, *limit - std::min(*limit, used_by_group(fs, group)));
+    const uint64_t limit = std::min(hard_limit_of_group(fs, group), soft_limit_of_group(fs, group));
+    if (limit >= physical_memory()) continue;
+    available = std::min(available, limit - std::min(limit, used_by_group(fs, group)));
   }
   return available;
 }

@@ -14,6 +14,7 @@ namespace holdfast::process {
 struct MemoryLimit {
   uint64_t bytes = 0;
   bool of_control_group = false;  // false: the machine's memory is the only limit
+  uint64_t hard_bytes = bytes;  // where the kernel kills the process. It is more than `bytes` if that is a soft limit.
 };
 
 // Returns the lowest limit of the process's control groups, or the machine's memory if that is less.

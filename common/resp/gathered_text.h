@@ -18,6 +18,7 @@ struct LongPart {
   std::shared_ptr<const void> owner;
   std::string_view bytes;
   bool of_data = true;  // the data set has it as well, or had it
+  size_t total = 0;     // bytes of this part and of the earlier ones that the same Writer has gathered
 };
 using LongParts = std::vector<LongPart>;  // in order
 

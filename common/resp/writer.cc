@@ -1,12 +1,92 @@
 #include "common/resp/writer.h"
 
+#include <algorithm>
 #include <charconv>
 #include <cstring>
 #include <utility>
 
 #include "common/base/text.h"
+#include "common/memory/pages.h"
 
 namespace holdfast::resp {
+namespace {
+
+constexpr size_t kPartBytes = 400;         // what a gathered string takes as a block of a client's output
+constexpr size_t kSpareBytes = 64 * 1024;  // of a large buffer, so that short appends never make it copy itself
+constexpr size_t kShortReply = 256;        // An error in its place would save nothing.
+
+}  // namespace
+
+// --- The limit on memory.
+
+// A hash table that grows takes a share of its size at once.
+bool Writer::has_room(size_t bytes, MemoryRoom::Use use) {
+  const size_t later = claimed_ / 4 + (parts_ == nullptr ? 0 : parts_->size() * kPartBytes);
+  return room_->has_room(bytes + later + MemoryRoom::kStep, use, was_short_);
+}
+
+bool Writer::reserve_more(size_t bytes) {
+  if (refused_ || truncates_) return false;
+  if (!is_limited()) return true;
+  counting_ = true;
+  const size_t end = out_->size() + bytes, capacity = std::max(end + 2 * kSpareBytes, 2 * out_->capacity());
+  const bool moves = end + 2 * kSpareBytes > out_->capacity();
+  const bool is_short = overdraft_ + bytes <= kShortReply;
+  if (is_short && !moves) {
+    overdraft_ += bytes;
+    return true;
+  }
+  if (moves && has_room(end, MemoryRoom::Use::reply)) {
+    out_->reserve(capacity);
+  } else if (is_short || has_room(bytes, MemoryRoom::Use::reply)) {
+    if (moves) memory::reserve_in_place_of(*out_, capacity);
+  } else {
+    was_short_ |= bytes <= MemoryRoom::kStep;
+    return refuse();
+  }
+  // The buffer must not reach its capacity without asking, because it would then be resident twice.
+  if (!is_short) granted_ = std::min(end + MemoryRoom::kStep, out_->capacity() - kSpareBytes);
+  return true;
+}
+
+bool Writer::claim_more(size_t bytes) {
+  if (refused_) return false;
+  if (is_limited() && !has_room(bytes, MemoryRoom::Use::work)) return refuse();
+  claimable_ = bytes + MemoryRoom::kStep;
+  return true;
+}
+
+bool Writer::refuse() {
+  counting_ = refused_ = true;
+  granted_ = claimable_ = 0;
+  return false;
+}
+
+void Writer::take_back(size_t mark) {
+  while (parts_ != nullptr && !parts_->empty() && parts_->back().at >= mark) parts_->pop_back();
+  const size_t removed = out_->size() - mark;
+  out_->resize(mark);
+  if (std::exchange(refused_, false)) claimable_ = kShortReply;
+  overdraft_ = 0;
+  if (removed < MemoryRoom::kStep) return;
+  // The client may be slow to read what is left, and the capacity would count toward maxmemory until then.
+  memory::release_spare_pages(*out_);
+  if (mark < MemoryRoom::kUnasked) out_->shrink_to_fit();
+  was_short_ = false;
+}
+
+// What the commands of a transaction or script take adds up, unless they have left little in the buffer.
+void Writer::end_reply(bool more_follow) {
+  claimed_ = overdraft_ = 0;
+  if (more_follow && (out_->size() >= MemoryRoom::kStep || (parts_ != nullptr && !parts_->empty()))) return;
+  granted_ = MemoryRoom::kUnasked;
+  was_short_ = false;
+  if (more_follow) return;
+  claimable_ = kUnaskedClaims;
+  counting_ = false;
+}
+
+// --- Values.
 
 void Writer::header(char type, uint64_t count) {
   write(kBulkOverhead, [=](char* to) { return put_line(to, type, count); });
@@ -35,6 +115,7 @@ void Writer::end_deferred_map(size_t mark, size_t pairs) {
 }
 
 void Writer::simple(std::string_view text) {
+  if (!reserve(text.size() + 3)) return;
   out_->push_back('+');
   out_->append(text);
   out_->append("\r\n");
@@ -61,8 +142,14 @@ void Writer::integer(int64_t value) {
 }
 
 void Writer::add_part(LongPart part) {
+  if (!parts_->empty() && is_limited()) {
+    granted_ -= std::min(granted_, kPartBytes);
+    counting_ = true;
+  }
   header('$', part.bytes.size());
+  if (refused_) return;
   part.at = out_->size();
+  part.total = part.bytes.size() + (parts_->empty() ? 0 : parts_->back().total);
   parts_->push_back(std::move(part));
   out_->append("\r\n");
 }
@@ -81,8 +168,10 @@ void Writer::own_bulk(std::string bytes) {
 }
 
 void Writer::shared_bulk(const memory::MutableText& text) {
-  constexpr size_t kSharedFrom = 32 * 1024;  // On a proxy link, copying a shorter text is cheaper.
-  if (parts_ == nullptr || text.size() < kSharedFrom) return bulk(text);
+  // On a proxy link, copying a shorter text is cheaper. In a large reply, memory matters more.
+  constexpr size_t kSharedFrom = 32 * 1024, kSharedInLargeReply = 4 * kPartBytes;
+  const size_t shortest = out_->size() < MemoryRoom::kStep ? kSharedFrom : kSharedInLargeReply;
+  if (parts_ == nullptr || text.size() < shortest) return bulk(text);
   add_part({.at = 0, .owner = text.hold(), .bytes = text, .of_data = true});
 }
 
@@ -115,12 +204,14 @@ void Writer::real(double value) {
   char text[kDoubleChars];
   const auto length = static_cast<size_t>(write_double(text, value) - text);
   if (protocol_ != 3) return bulk({text, length});
+  if (!reserve(length)) return;
   out_->push_back(',');
   out_->append(text, length);
   out_->append("\r\n");
 }
 
 void Writer::big_number(std::string_view digits) {
+  if (!reserve(digits.size())) return;
   if (protocol_ == 3) {
     out_->push_back('(');
     out_->append(digits);
@@ -132,6 +223,7 @@ void Writer::big_number(std::string_view digits) {
 
 void Writer::verbatim(std::string_view bytes, std::string_view format) {
   if (protocol_ != 3) return bulk(bytes);
+  if (!reserve(bytes.size() + kBulkOverhead)) return;
   header('=', bytes.size() + 4);
   out_->append(format);
   out_->push_back(':');

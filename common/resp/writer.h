@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "common/resp/gathered_text.h"
+#include "common/resp/memory_room.h"
 
 namespace holdfast::resp {
 
@@ -23,6 +24,34 @@ class Writer {
   // Leaves long strings where they lie, if they can be held there: the buffer lacks them, and `parts` tells where they
   // belong. It must outlive the writer. Not for the static functions and write().
   void gather(LongParts& parts) { parts_ = &parts; }
+
+  // Makes large replies ask for their memory while `replying` is true. Both arguments must outlive the writer. Once a reply
+  // is refused, the rest of it is ignored, and whoever runs the command must replace it. Commands need not check for that,
+  // unless they would lose data or never end.
+  void limit(MemoryRoom& room, const bool& replying) {
+    room_ = &room;
+    replying_ = &replying;
+  }
+  // Ignores whatever does not fit MemoryRoom::kUnasked, except for errors. For replies that nobody reads.
+  void truncate_large_replies() { truncates_ = true; }
+  // Returns whether `bytes` may be appended to the buffer. Writing them then asks for nothing more.
+  bool reserve(size_t bytes) { return out_->size() + bytes <= granted_ || reserve_more(bytes); }
+  // Returns whether the command may allocate `bytes` outside of the buffer. If not, its reply is refused, and it must end
+  // without changing any data.
+  bool claim(size_t bytes) {
+    if (bytes > claimable_ && !claim_more(bytes)) return false;
+    claimable_ -= bytes;
+    claimed_ += bytes;
+    counting_ = true;
+    return true;
+  }
+  bool refused() const { return refused_; }
+  // Removes what was written since the buffer had the size `mark`, and with it any refusal.
+  void take_back(size_t mark);
+  // Returns whether end_reply() must be called after the command.
+  bool counting() const { return counting_; }
+  // `more_follow`: the command is part of a transaction or script.
+  void end_reply(bool more_follow);
 
   int protocol() const { return protocol_; }
   void set_protocol(int protocol) { protocol_ = protocol; }
@@ -56,6 +85,8 @@ class Writer {
   template <class Write>
   void write(size_t most, Write&& write) {
     const size_t before = out_->size();
+    if (before + most > granted_ && !reserve_more(most)) [[unlikely]]
+      return;
     out_->resize_and_overwrite(before + most,
                                [&](char* text, size_t) { return static_cast<size_t>(write(text + before) - text); });
   }
@@ -67,7 +98,9 @@ class Writer {
   }
   void bulk_integer(int64_t value);  // a number as a bulk string
   void command(std::span<const std::string_view> argv);
-  void raw(std::string_view bytes) { out_->append(bytes); }
+  void raw(std::string_view bytes) {
+    if (reserve(bytes.size())) out_->append(bytes);
+  }
 
   // Write an aggregate of unknown length: take a mark, write the elements, then close the aggregate with their count.
   size_t begin_deferred() const { return out_->size(); }
@@ -76,6 +109,8 @@ class Writer {
   void end_deferred_map(size_t mark, size_t pairs);
 
  private:
+  static constexpr size_t kUnaskedClaims = MemoryRoom::kUnasked / 2;
+
   // Writes `type`, the number and CR LF, which take at most kBulkOverhead - 2 bytes. Returns their end.
   static char* put_line(char* to, char type, uint64_t number) {
     *to++ = type;
@@ -118,10 +153,25 @@ class Writer {
   size_t gathered_bytes_since(size_t mark) const;
   void add_part(LongPart part);
   void insert_header(size_t mark, char type, uint64_t count);
+  bool is_limited() const { return room_ != nullptr && *replying_; }
+  bool has_room(size_t bytes, MemoryRoom::Use use);
+  bool reserve_more(size_t bytes);
+  bool claim_more(size_t bytes);
+  bool refuse();
 
   std::string* out_;
   int protocol_;
-  LongParts* parts_ = nullptr;  // null: long strings are copied
+  bool counting_ = false;  // Some of the fields from `granted_` on have changed.
+  bool truncates_ = false;
+  LongParts* parts_ = nullptr;             // null: long strings are copied
+  size_t granted_ = MemoryRoom::kUnasked;  // The buffer may grow to this size without asking.
+  size_t claimable_ = kUnaskedClaims;
+  size_t claimed_ = 0;    // by the current command
+  size_t overdraft_ = 0;  // what the current reply has written beyond `granted_`
+  bool refused_ = false;
+  bool was_short_ = false;  // see MemoryRoom::has_room()
+  MemoryRoom* room_ = nullptr;
+  const bool* replying_ = nullptr;
 };
 
 }  // namespace holdfast::resp

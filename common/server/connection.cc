@@ -37,6 +37,7 @@ Connection::Connection(Server& server, Turn& turn, std::unique_ptr<net::Transpor
       replies_(output_, server.output_memory, server.now()) {
   const int fd = socket_.fd();
   reply().gather(long_parts_);
+  if (server.memory_room != nullptr) reply().limit(*server.memory_room, replying);
   loopback_ = net::peer_is_loopback(fd);
   remote_ = net::peer_name(fd);
   if (is_channel()) remote_ = server.channel_addresses.take(remote_);
@@ -329,17 +330,41 @@ void Connection::apply_reply_mode(ReplyMode before, size_t output_before) {
 void Connection::finish_batch() {
   if (link_ != nullptr) [[unlikely]]
     link_->end_batch();
-  if (const size_t needed = input_.needed_bytes(); needed > server_.settings.max_query_bytes) {
+  const size_t needed = input_.needed_bytes();
+  if (needed > server_.settings.max_query_bytes) {
     ++server_.stats.query_limit_disconnections;
     log::warning("Closing client that reached max query buffer length: id={} addr={} qbuf={}", client_id, remote_,
                  needed);
     return close_now();
   }
+  if (needed > resp::MemoryRoom::kUnasked) [[unlikely]]
+    check_large_input(needed);
   if (output_bytes() > 0 || source_ != nullptr || close_when_sent_) {
     turn_.flush_soon(*this);
   } else {
     server_.count_memory(*this);
   }
+}
+
+// A long argument becomes the value where it lies, but all other input is copied at least once.
+void Connection::check_large_input(size_t needed) {
+  if (server_.memory_room == nullptr || closing || suspended || received_bytes < input_checked_until_) return;
+  input_checked_until_ = received_bytes + resp::MemoryRoom::kStep;
+  using Use = resp::MemoryRoom::Use;
+  const size_t missing = needed - std::min(needed, input_.buffer_bytes());
+  resp::MemoryRoom& room = *server_.memory_room;
+  const bool has_many_arguments = input_.bytes() > resp::MemoryRoom::kStep;
+  if (room.has_room(missing, Use::long_argument, false) &&
+      (!has_many_arguments || room.has_room(input_.bytes(), Use::arguments, false))) {
+    return;
+  }
+  ++server_.stats.query_limit_disconnections;
+  log::warning("Closing a client whose request would exceed the memory limit: id={} addr={} qbuf={}", client_id,
+               remote_, needed);
+  reply().error(
+      "OOM not enough memory for this request: it would exceed the memory limit of the container or machine, so it was "
+      "not executed.");
+  close_after_reply();
 }
 
 void Connection::resume() {
@@ -409,6 +434,7 @@ void Connection::keep_message(size_t begin) {
 }
 
 void Connection::message_came(size_t begin) {
+  if (reply().refused()) close_now();  // The message is incomplete, and the client must not miss it without noticing.
   if (closing) return cut_output(begin);  // no limit holds for it any more
   messages_ += output_.size() - begin;
   for (const resp::LongPart& part : long_parts_) messages_ += part.at >= begin ? part.bytes.size() : 0;
@@ -663,7 +689,7 @@ bool Connection::stands_still() const {
 
 bool Connection::reply_too_long() {
   check_output_limit();
-  return closing;
+  return Session::reply_too_long();
 }
 
 // The executor serves replicas itself: the stream must be in the kernel before any reply, or a crash of the process could

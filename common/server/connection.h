@@ -140,6 +140,7 @@ class Connection final : public Session, private net::StreamEvents {
   void check_output();
   void apply_reply_mode(ReplyMode before, size_t output_before);
   void finish_batch();
+  void check_large_input(size_t needed);
 
   // The output lacks long strings at first: `long_parts_` has them.
   void place_long_parts();
@@ -171,6 +172,7 @@ class Connection final : public Session, private net::StreamEvents {
   std::unique_ptr<ThreadedSocket::Receiver> next_owner_;  // of the socket, after detach()
 
   RequestInput input_;
+  uint64_t input_checked_until_ = 0;  // a value of `received_bytes`
   TurnPacer::ClientCount recent_reads_;
   std::unique_ptr<Link> link_;  // null: a direct connection
 

@@ -159,9 +159,8 @@ void Link::end_batch() {
 // --- Frames.
 
 size_t Link::payload_bytes() const {
-  size_t bytes = connection_.replies_.unchecked_bytes();
-  for (const resp::LongPart& part : connection_.long_parts_) bytes += part.bytes.size();
-  return bytes;
+  const resp::LongParts& parts = connection_.long_parts_;
+  return connection_.replies_.unchecked_bytes() + (parts.empty() ? 0 : parts.back().total);
 }
 
 void Link::drop_payload() {

@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "common/memory/pages.h"
 #include "common/server/client_socket.h"
 #include "common/server/loan.h"
 
@@ -52,19 +53,33 @@ void ReplyOutput::add(const std::shared_ptr<SharedMessage>& message) {
   begin_ += message->text().size();
 }
 
+// A long text is moved in pieces, so that it is never resident twice.
 void ReplyOutput::add_parts(resp::LongParts& parts, OutputMemory& memory) {
-  const std::string text = std::exchange(buffer_, {});
-  size_t from = 0;
+  constexpr size_t kPiece = size_t{1} << 20;
+  std::string text = std::exchange(buffer_, {});
+  size_t from = 0, discarded = 0;
+  const auto move_until = [&](size_t end) {
+    for (;;) {
+      const size_t most = kPiece + (checked_ > begin_ ? checked_ - begin_ : 0);
+      buffer_.assign(text, from, std::min(end - from, most));
+      from += buffer_.size();
+      if (from - discarded >= kPiece) {
+        memory::discard_pages({text.data() + discarded, from - discarded});
+        discarded = from;
+      }
+      if (from == end) return;
+      make_block();
+    }
+  };
   for (resp::LongPart& part : parts) {
-    const size_t at = part.at;
     peak_ = std::max(peak_, part.bytes.size());
-    buffer_.assign(text, from, at - from);
+    move_until(part.at);
     add(std::make_shared<SharedMessage>(std::move(part), memory));
-    from = at;
   }
   buffer_.reserve(kReplyBufferKept - 1);  // as after a large reply that was copied
-  buffer_.assign(text, from);
+  move_until(text.size());
   parts.clear();
+  if (parts.capacity() > kReplyPiecesMax) parts.shrink_to_fit();
 }
 
 std::string ReplyOutput::copy_unchecked() const {

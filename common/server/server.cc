@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -145,10 +146,30 @@ uint64_t Server::channel_buffer_bytes() const { return turn_->trunks().windows.b
 void Server::limit_channel_windows(uint64_t bytes) { turn_->trunks().windows.limit = bytes; }
 
 // A trunk with channels takes no place of its own, because they need no descriptors.
-size_t Server::places_taken() const { return connections_.size() + turn_->trunks().count_idle(); }
+size_t Server::places_taken() const { return connections_.size() - departed_.size() + turn_->trunks().count_idle(); }
+
+// After a slow command, a new client is accepted before the turn in which those that left meanwhile are closed.
+void Server::find_departed() {
+  constexpr Millis kPeriod{50};  // This looks at all clients.
+  if (places_taken() < settings.max_clients || refresh_now() < find_departed_at_) return;
+  find_departed_at_ = now() + kPeriod;
+  std::vector<pollfd> sockets;
+  std::vector<uint64_t> ids;
+  for (const auto& [id, connection] : connections_) {
+    if (connection->leaving) departed_.insert(id);
+    if (connection->suspended || connection->output_bytes() > 0) continue;  // It may stay for a long time.
+    sockets.push_back({.fd = connection->file_descriptor(), .events = POLLRDHUP, .revents = 0});
+    ids.push_back(id);
+  }
+  if (::poll(sockets.data(), sockets.size(), 0) <= 0) return;
+  for (size_t i = 0; i < ids.size(); ++i) {
+    if (sockets[i].revents != 0) departed_.insert(ids[i]);
+  }
+}
 
 // Clients in their handshake have the room that connected ones leave.
 void Server::accept_encrypted(int fd, std::string_view received, net::Encryption& encryption) {
+  find_departed();
   const size_t taken = places_taken();
   if (taken >= settings.max_clients) {  // a reply would need the handshake
     ++stats.rejected_connections;
@@ -171,6 +192,7 @@ bool Server::accept_encrypted(int fd, std::string_view received) {
 
 void Server::accepted(std::unique_ptr<net::Transport> transport, bool unix_socket) {
   refresh_now();
+  find_departed();
   if (places_taken() >= settings.max_clients) {
     ++stats.rejected_connections;
     return refuse(*transport, handler_.mode() == "cluster" ? kTooManyWithCluster : kTooManyClients);
@@ -202,6 +224,7 @@ void Server::closed(Connection& connection) {
   pubsub.forget(connection);
   client_memory.forget(connection);
   connections_.erase(connection.id);
+  departed_.erase(connection.id);
   ids_by_client_id_.erase(connection.client_id);
   delete &connection;
 }

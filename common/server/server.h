@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -58,6 +59,7 @@ class Server {
   ServerStats stats;
   ClientMemory client_memory;  // counted under maxmemory-clients
   OutputMemory output_memory;
+  resp::MemoryRoom* memory_room = nullptr;  // If set before clients connect, it limits their requests and replies.
   PubSub pubsub{output_memory};
   ChannelAddresses channel_addresses;
   access::Users users;
@@ -210,6 +212,7 @@ class Server {
   void accept_encrypted(int fd, std::string_view received, net::Encryption& encryption);
   void release_held();
   size_t places_taken() const;  // of maxclients
+  void find_departed();
   void accepted(std::unique_ptr<net::Transport> transport, bool unix_socket);
   void closed(Connection& connection);
   void recount_memory(Session& session);
@@ -226,6 +229,9 @@ class Server {
   TcpPort tcp_, tls_;
   std::unique_ptr<net::Listener> unix_listener_;
   std::map<uint64_t, Connection*> connections_;
+  std::set<uint64_t>
+      departed_;  // IDs of connections that are about to be closed, and no longer count toward maxclients
+  Instant find_departed_at_{};
   std::map<uint64_t, uint64_t> ids_by_client_id_;  // where the two differ
   uint64_t next_id_ = 1;
   const AclFile* acl_file_ = nullptr;

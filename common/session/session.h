@@ -114,9 +114,9 @@ class Session {
   virtual void message_came(size_t begin) { keep_message(begin); }
   // Tells that the output from `begin` on is the answer to a command that had to wait: CLIENT REPLY may drop it.
   virtual void answered_late(size_t begin) { (void)begin; }
-  // Returns whether more output waits than the client may have: it is then disconnected, and the rest of the reply need
-  // not be written. For replies that may be much longer than the data.
-  virtual bool reply_too_long() { return closing; }
+  // Returns whether the rest of the reply need not be written, because it has been refused or the client has exceeded its
+  // output limit. For replies that may be much longer than the data.
+  virtual bool reply_too_long() { return closing || reply_.refused(); }
   // Appends a message that other clients get as well.
   virtual void take_message(const std::shared_ptr<SharedMessage>& message);
 

@@ -32,8 +32,6 @@ constexpr std::string_view kMasterDown =
     "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
 constexpr std::string_view kReadOnly = "READONLY You can't write against a read only replica.";
 constexpr std::string_view kOutOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";
-constexpr std::string_view kNoHeadroom =
-    "OOM command not allowed when used memory is close to the memory limit of the container or machine.";
 constexpr std::string_view kNoReplicas = "NOREPLICAS Not enough good replicas to write.";
 constexpr std::string_view kTooFewVoters =
     "NOREPLICAS Too few voters could confirm this write, so nothing was changed (strict-mode).";
@@ -53,7 +51,8 @@ bool denied_to_scripts(const command::CommandSpec& spec, const NodeConfig& confi
 }
 
 std::string memory_error(const Evictor& evictor) {
-  return std::string(evictor.outcome() == Evictor::Outcome::no_headroom ? kNoHeadroom : kOutOfMemory);
+  if (evictor.outcome() != Evictor::Outcome::no_headroom) return std::string(kOutOfMemory);
+  return fmt::format("OOM command not allowed when used memory is close to {}.", evictor.hard_limit_text());
 }
 
 // Returns why a request is refused for the sake of other sites or of the replicas.
@@ -340,6 +339,7 @@ std::optional<std::string> Admission::refusal_to_start(Request request, const sc
     refused = refusal(request);
     if (!refused && node_.redirections() != nullptr) refused = node_.redirections()->refusal_in_script(rights, request);
     if (!refused && command->spec->has(command::kWrite)) rights.has_written = true;
+    if (command->spec->has(command::kDenyOom)) rights.needed_memory = true;
   } else if (const auto error = node_.table().lookup_error(args);
              error.reason == command::LookupError::Reason::arity && !hides(error.command)) {
     refused = "ERR Wrong number of args calling Redis command from script";

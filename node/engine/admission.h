@@ -22,9 +22,10 @@ inline constexpr std::string_view kLoadingError = "LOADING Redis is loading the 
 
 // What one run of a script may do. It lives as long as the run.
 struct ScriptRights {
-  bool read_only = false;    // EVAL_RO, FCALL_RO, or the flag no-writes
-  bool allow_oom = false;    // by its flags
-  bool has_written = false;  // set by script_refusal(): a script that has begun to write may go on
+  bool read_only = false;      // EVAL_RO, FCALL_RO, or the flag no-writes
+  bool allow_oom = false;      // by its flags
+  bool has_written = false;    // set by script_refusal(): a script that has begun to write may go on
+  bool needed_memory = false;  // set by script_refusal(): it has called a `denyoom` command
   // Cluster mode.
   bool crosses_slots = false;         // it may use keys of several slots
   std::optional<uint16_t> slot = {};  // of the keys so far

@@ -37,6 +37,7 @@ class ClientState final : public server::SessionData {
   bool reads_replicas = false;  // READONLY
   bool sent_hello = false;      // so it is a sentinel
   bool changes_group = false;   // its waiting or queued command was a change of replicated settings when it arrived
+  bool script_grew = false;     // its last script under memory pressure called a command that needs memory
   int64_t written_offset = 0;   // the replication offset after this client's last write: WAIT's target
   AofOffset aof_offset{};       // and that of the append-only file: WAITAOF's
   Acknowledgements::WaitToken wait_token = 0;  // while it waits for replicas

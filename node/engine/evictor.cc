@@ -9,6 +9,7 @@
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
 #include "node/engine/process_control.h"
+#include "node/engine/running_script.h"
 #include "node/engine/site_control.h"
 #include "node/engine/site_data.h"
 #include "node/engine/statistics.h"
@@ -58,6 +59,23 @@ bool Evictor::may_evict() const {
 
 uint64_t Evictor::limit() const {
   return guard_ == nullptr ? node_.config().max_memory_bytes : guard_->budget().eviction_limit();
+}
+
+std::string Evictor::hard_limit_text() const {
+  const uint64_t bytes = guard_ != nullptr ? guard_->budget().hard_limit() : node_.process().facts().total_system_bytes;
+  return fmt::format("the memory limit of the container or machine ({} MB)", bytes >> 20);
+}
+
+// Clients take OOM to mean that nothing has happened.
+std::string Evictor::request_refusal() const {
+  const RunningScript* const script = node_.running_script();
+  if (script != nullptr && script->has_changed_data()) {
+    return fmt::format("ERR The script's earlier writes remain, but its next command would come too close to {}.",
+                       hard_limit_text());
+  }
+  return fmt::format(
+      "OOM not enough memory for this command or its reply: it would come too close to {}. This command changed nothing.",
+      hard_limit_text());
 }
 
 bool Evictor::wanted() const {

@@ -32,6 +32,10 @@ class Evictor {
   void set_guard(MemoryGuard* guard) { guard_ = guard; }
   MemoryGuard* guard() const { return guard_; }  // may be null
   MemoryPressure pressure() const { return guard_ == nullptr ? MemoryPressure::none : guard_->budget().pressure(); }
+  // Returns the words with which an error names the limit at which the kernel kills the node.
+  std::string hard_limit_text() const;
+  // Returns the error for a command that has changed nothing because it would come too close to that limit.
+  std::string request_refusal() const;
   // Returns maxmemory, or less if the memory budget needs the room.
   uint64_t limit() const;
   bool may_evict() const;  // according to the policy and the role

@@ -5,6 +5,7 @@
 #include "common/session/client_tracking.h"
 #include "node/engine/client_state.h"
 #include "node/engine/commit_gate.h"
+#include "node/engine/evictor.h"
 #include "node/engine/monitors.h"
 #include "node/engine/site_data.h"
 #include "node/engine/site_writes.h"
@@ -71,9 +72,11 @@ bool ExecutionUnit::run(const Request& request, const std::string_view* woken_by
     command.handler(call);
   }
   session.replying = was_replying;
+  changed_ = keys.changes() != changes;
+  if (call.reply.counting() && !finish_large_reply(call, reply_begin)) [[unlikely]]
+    return false;
   if (session.tracking != nullptr) [[unlikely]]
     note_tracked(call);
-  changed_ = keys.changes() != changes;
   if (call.blocked) {
     // The command is counted once it has been served.
     node_.monitors().feed(call);
@@ -106,6 +109,27 @@ bool ExecutionUnit::run(const Request& request, const std::string_view* woken_by
   if (call.command.spec->has(command::kArbitraryKeys)) wrap_ = Effects::Wrap::none;
   confirm_write(call);
   if (call.propagation == Call::Propagation::forced) propagate(call);
+}
+
+// Returns false if the request waits for room.
+[[gnu::noinline]] bool ExecutionUnit::finish_large_reply(Call& call, size_t reply_begin) {
+  const bool refused = call.reply.refused();
+  if (refused) call.reply.take_back(reply_begin);
+  call.reply.end_reply(container_ != nullptr);
+  if (!refused) return true;
+  const Evictor& evictor = node_.evictor();
+  const bool repeatable = container_ == nullptr && !changed_ && !call.woken && !call.ran_script;
+  awaits_room_ = repeatable && evictor.guard() != nullptr && evictor.guard()->holds_for_room(call.session);
+  if (awaits_room_) return false;
+  call.error_counted = call.ran_script = false;
+  if (changed_) {
+    call.reply.error(
+        fmt::format("ERR This command was executed, but its reply was dropped, because it would come too close to {}.",
+                    evictor.hard_limit_text()));
+  } else {
+    call.reply.error(evictor.request_refusal());
+  }
+  return true;
 }
 
 // A replaced primary has outdated data, so a write that changes nothing there may well change the group's data.

@@ -64,6 +64,9 @@ class ExecutionUnit {
   // false if the client is blocked now, or still is, and has no reply.
   bool run(const Request& request, const std::string_view* woken_by = nullptr);
 
+  // Returns whether run() has returned false because the request must be handed over again when there is room for it.
+  bool awaits_room() const { return awaits_room_; }
+
   // Returns what the replies so far depend on, as an offset of the reply gate; UINT64_MAX: all that was changed.
   uint64_t reply_dependence() const { return reply_dependence_; }
   // Returns the same for the reply of a command that changes nothing.
@@ -85,6 +88,7 @@ class ExecutionUnit {
   // Records what a client that tracks keys has read.
   void note_tracked(const Call& call);
   void finish_unchanged(const Call& call);
+  bool finish_large_reply(Call& call, size_t reply_begin);
   void note_dependence(const Call& call);
   uint64_t dependence(const Call& call) const;
 
@@ -101,6 +105,7 @@ class ExecutionUnit {
   const Request& request_;  // that the unit was opened for
   Call* const container_;   // null: not inside of another unit
   bool changed_ = false;    // the data, by the last command
+  bool awaits_room_ = false;
   Effects::Wrap wrap_ = Effects::Wrap::transaction;
   uint64_t reply_dependence_ = 0;
 };

@@ -3,15 +3,14 @@
 
 #include <cstdint>
 
+#include "common/resp/memory_room.h"
 #include "common/session/session.h"
 #include "node/eviction/memory_budget.h"
 
 namespace holdfast::node {
 
-class MemoryGuard {
+class MemoryGuard : public resp::MemoryRoom {
  public:
-  virtual ~MemoryGuard() = default;
-
   const MemoryBudget& budget() const { return budget_; }
   MemoryBudget& budget() { return budget_; }
   // Returns whether the executor has used up the budget's allowance. This is cheap enough for every request.
@@ -19,7 +18,9 @@ class MemoryGuard {
   // Updates the budget. It neither changes the dataset nor touches a client.
   virtual void measure() = 0;
   // Returns whether the client's request must wait for memory. The session is then resumed later.
-  virtual bool holds(server::Session& session, bool writes) = 0;
+  virtual bool holds(server::Session& session, MemoryBudget::Growth growth) = 0;
+  // Returns the same for a request that has found no room, but may find it once other replies have been sent.
+  virtual bool holds_for_room(server::Session& session) = 0;
 
  protected:
   MemoryBudget budget_;

@@ -113,12 +113,23 @@ server::Outcome Node::handle(server::Session& session, std::span<const std::stri
 
 void Node::prefetch(std::span<const Upcoming> requests) { prefetcher_->prefetch(requests); }
 
-// While replies fill the memory, a read that may have a large one waits too. PUBLISH never does, because a sentinel's PING
-// must not wait behind its hello.
-static bool waits_like_write(uint64_t flags, const MemoryBudget& budget) {
-  if ((flags & (command::kReadonly | command::kFast)) == command::kReadonly && budget.output_limit()) return true;
-  const bool script = (flags & (command::kRunsScript | command::kRunsFunction)) != 0;
-  return (flags & command::kWrite) != 0 || (script && (flags & command::kMayReplicate) != 0);
+// While replies fill the memory, a read that may have a large one counts as growth. PUBLISH never does, because a
+// sentinel's PING must not wait behind its hello.
+static MemoryBudget::Growth growth_of(const Request& request, const MemoryBudget& budget) {
+  using namespace command;  // flags
+  using enum MemoryBudget::Growth;
+  const uint64_t flags = request.flags;
+  if ((flags & kDenyOom) != 0 || ((flags & (kReadonly | kFast)) == kReadonly && budget.output_limit())) return certain;
+  if ((flags & (kRunsScript | kRunsFunction)) != 0 && (flags & (kWrite | kMayReplicate)) != 0) {
+    const ClientState* client = ClientState::if_any(request.session);
+    return client != nullptr && client->script_grew ? certain : unknown;
+  }
+  return (flags & kWrite) != 0 ? by_snapshot : none;
+}
+
+[[gnu::always_inline]] static inline server::Outcome run_unit(Node& node, const Request& request, bool unhindered) {
+  ExecutionUnit unit(node, request, unhindered);
+  return unit.run(request) || !unit.awaits_room() ? server::Outcome::done : server::Outcome::retry_later;
 }
 
 [[gnu::noinline]] server::Outcome Node::run_escorted(Request& request) {
@@ -128,9 +139,9 @@ static bool waits_like_write(uint64_t flags, const MemoryBudget& budget) {
   }
   read_escort_->last_reader = request.session.id;
   read_escort_->begin_read(server_->now(), is_replica());
-  ExecutionUnit(*this, request, false).run(request);
+  const server::Outcome outcome = run_unit(*this, request, false);
   read_escort_->end_read(server_->now());
-  return server::Outcome::done;
+  return outcome;
 }
 
 // Inlined into dispatch(), its only caller, to save every request a stack frame.
@@ -166,7 +177,7 @@ static bool waits_like_write(uint64_t flags, const MemoryBudget& budget) {
       if (SiteWrites* site = site_writes(site_); site != nullptr && site->holds(request))
         return server::Outcome::retry_later;
       if (evictor_->pressure() >= MemoryPressure::high &&
-          evictor_->guard()->holds(session, waits_like_write(request.flags, evictor_->guard()->budget())))
+          evictor_->guard()->holds(session, growth_of(request, evictor_->guard()->budget())))
         return server::Outcome::retry_later;
       const bool runs = !in_multi || request.spec().has(command::kNeverQueued);
       // A replica that is promoted still has the queue of the read port's clients.
@@ -193,8 +204,7 @@ static bool waits_like_write(uint64_t flags, const MemoryBudget& budget) {
   // A client's command begins where the previous one ended, which saves reading the clock. The AOF loader refreshes the
   // time periodically.
   if (request.origin == Origin::primary) server_->refresh_now();
-  ExecutionUnit(*this, request, unhindered).run(request);
-  return server::Outcome::done;
+  return run_unit(*this, request, unhindered);
 }
 
 CommandTable::Entry* Node::look_up(const server::Session& session, std::span<const std::string_view> args,
@@ -290,6 +300,7 @@ void Node::reject_unknown(server::Session& session, std::span<const std::string_
 void Node::execute_from_primary(server::Session& session, std::span<const std::string_view> args) {
   SiteReplay* const replay = site_.has_state ? site_.replay : nullptr;
   if (replay != nullptr) replay->begin_transaction();
+  session.reply().truncate_large_replies();
   dispatch(session, args, kAlone, Origin::primary);
   if (replay != nullptr) replay->end_transaction();
   check_primary_reply(session.reply().buffer(), args);
@@ -328,6 +339,7 @@ static void count_logged_problem(Statistics& statistics, std::string_view verb, 
 }
 
 bool Node::execute_from_log(server::Session& session, std::span<const std::string_view> args, size_t number) {
+  session.reply().truncate_large_replies();
   dispatch(session, args, number, Origin::log);
   if (session.reply().buffer().starts_with('-')) [[unlikely]] {
     if (!take_logged_error(session.reply().buffer(), args)) return false;

@@ -9,6 +9,7 @@
 #include "common/log/log.h"
 #include "node/engine/client_state.h"
 #include "node/engine/commit_gate.h"
+#include "node/engine/evictor.h"
 #include "node/engine/read_escort.h"
 #include "node/engine/statistics.h"
 
@@ -64,11 +65,15 @@ RunningScript::RunningScript(Call& call, const scripting::Program& program, Scri
       started_(call.node.clock().now()),
       next_look_(first_look(started_, call.node.config().busy_reply_threshold)) {
   call.node.set_running_script(this);
+  MemoryGuard* const guard = call.node.evictor().guard();
+  if (guard != nullptr && call.origin == Origin::client) caller_.reply().limit(*guard, caller_.replying);
 }
 
 RunningScript::~RunningScript() {
   call_.node.set_running_script(nullptr);
   call_.node.effects().limit_reach(Effects::Reach::all);
+  if (call_.node.evictor().pressure() >= MemoryPressure::high)
+    ClientState::of(call_.session).script_grew = rights_.needed_memory;
   if (!slow_) return;
   call_.node.admission().set_busy("");
   call_.server.go_on_after_hold();
@@ -101,6 +106,24 @@ std::string RunningScript::busy_error() const {
   return fmt::format("BUSY Redis is busy running a script. You can only call {} or SHUTDOWN NOSAVE.", kill_command());
 }
 
+// As in Redis, maxmemory does not stop a script that has begun to write, but the kernel would. When the script ends, its
+// writes are also copied to the AOF and the replication stream.
+bool RunningScript::has_room_for(Words write) {
+  constexpr size_t kWordOverhead = 32;
+  size_t bytes = 0;
+  for (const std::string_view word : write) bytes += word.size() + kWordOverhead;
+  written_bytes_ += bytes;
+  if (written_bytes_ <= granted_bytes_) return true;
+  MemoryGuard* const guard = call_.node.evictor().guard();
+  const size_t copies = call_.node.effects().wanted() ? 2 * written_bytes_ : 0;
+  if (guard != nullptr && call_.origin == Origin::client &&
+      !guard->has_room(bytes + copies + 2 * resp::MemoryRoom::kStep, resp::MemoryRoom::Use::work, false)) {
+    return false;
+  }
+  granted_bytes_ = written_bytes_ + resp::MemoryRoom::kStep;
+  return true;
+}
+
 std::string_view RunningScript::call(Words words, int protocol) {
   std::string& reply = caller_.reply().buffer();
   reply.clear();
@@ -113,6 +136,10 @@ std::string_view RunningScript::call(Words words, int protocol) {
   }
   if (!refused && asks_to_wait(*command->spec, words) && !call_.node.config().scripts_call_blocking_commands()) {
     refused = fmt::format("ERR {} command is not allowed with BLOCK option from scripts", command->name);
+    call_.node.statistics().count_error("-" + *refused);
+  }
+  if (!refused && command->spec->has(command::kDenyOom) && !has_room_for(words)) {
+    refused = call_.node.evictor().request_refusal();
     call_.node.statistics().count_error("-" + *refused);
   }
   if (refused) {

@@ -49,6 +49,8 @@ class RunningScript final : public scripting::Commands {
  private:
   std::string_view kill_command() const { return is_function() ? "FUNCTION KILL" : "SCRIPT KILL"; }
 
+  bool has_room_for(Words write);
+
   // What the commands are run for: MONITOR calls it "lua". SELECT in a script changes nothing for the caller.
   class Caller final : public server::Session {
    public:
@@ -63,7 +65,9 @@ class RunningScript final : public scripting::Commands {
   ExecutionUnit unit_;
   const int64_t changes_at_start_ = call_.keys.changes();
   const Instant started_;
-  Instant next_look_;  // at what others want
+  Instant next_look_;         // at what others want
+  size_t written_bytes_ = 0;  // of the commands that needed memory
+  size_t granted_bytes_ = resp::MemoryRoom::kUnasked;
   bool slow_ = false;  // others have been let in
   bool killed_ = false;
   std::string last_error_;  // the last command's reply without its line end, if it was one

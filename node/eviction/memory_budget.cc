@@ -30,15 +30,23 @@ std::string_view pressure_name(MemoryPressure pressure) {
   return kNames[std::to_underlying(pressure)];
 }
 
-void MemoryBudget::configure(uint64_t limit, uint64_t max_memory) {
-  if (limit == limit_ && max_memory == max_memory_) return;
+void MemoryBudget::configure(uint64_t limit, uint64_t hard_limit, uint64_t max_memory) {
+  const uint64_t target = limit > max_memory ? limit : hard_limit;
+  if (target == target_.bytes && hard_limit == hard_.bytes && max_memory == max_memory_) return;
+  const auto with_headroom = [max_memory](uint64_t bytes) {
+    return Limit{bytes, max_memory == 0 ? 0 : std::min(above(bytes, max_memory), bytes / 4)};
+  };
   *this = MemoryBudget();
-  limit_ = limit;
+  hard_ = with_headroom(hard_limit);
+  target_ = with_headroom(target);
   max_memory_ = eviction_limit_ = max_memory;
-  headroom_ = max_memory == 0 ? 0 : std::min(above(limit, max_memory), limit / 4);
 }
 
 uint64_t MemoryBudget::threshold(MemoryPressure pressure) const {
+  return (pressure == MemoryPressure::critical ? hard_ : target_).threshold(pressure);
+}
+
+uint64_t MemoryBudget::Limit::threshold(MemoryPressure pressure) const {
   constexpr std::array<uint64_t, 4> kPercentOfHeadroomLeft = {100, 64, 48, 28};
   return leaving(kPercentOfHeadroomLeft[std::to_underlying(pressure)]);
 }
@@ -51,7 +59,7 @@ MemoryPressure MemoryBudget::pressure_at(uint64_t resident) const {
   return none;
 }
 
-uint64_t MemoryBudget::step() const { return std::clamp(headroom_ / 128, 128 * kKilobyte, kMegabyte); }
+uint64_t MemoryBudget::step() const { return std::clamp(headroom() / 128, 128 * kKilobyte, kMegabyte); }
 
 uint64_t MemoryBudget::allowance() const {
   return std::max(step(), above(threshold(MemoryPressure::moderate), sample_.resident) / 4);
@@ -62,7 +70,7 @@ uint64_t MemoryBudget::allowance() const {
 Nanos MemoryBudget::delay_for(const Sample& sample) const {
   if (!sample.recovering || pressure_ < MemoryPressure::high) return Nanos(0);
   const uint64_t base = threshold(MemoryPressure::high);
-  const double depth = ratio(sample.resident - base, threshold(MemoryPressure::critical) - base);
+  const double depth = ratio(sample.resident - base, target_.threshold(MemoryPressure::critical) - base);
   const double growth = ratio(above(sample.resident, std::max(sample_.resident, base)), kMegabyte);
   return std::chrono::duration_cast<Nanos>(kMaxDelay * depth * growth);
 }
@@ -74,8 +82,18 @@ void MemoryBudget::measured(const Sample& sample, Instant now) {
   sample_ = sample;
   if (now >= room_end_) requested_room_ = 0;
   const bool critical = pressure_ == MemoryPressure::critical;
-  refuses_writes_ = persists(critical, critical_since_, now);
-  delays_writes_ = now < delay_end_ || (critical && !refuses_writes_);
+  // On a full queue, each pop leaves the critical level and the next push enters it again. That must not start a new wait.
+  const bool waiting_helps =
+      (sample.recovering || sample.may_evict || is_significant(sample.output)) && now >= impatient_until_;
+  refuses_writes_ = persists(critical, critical_since_, now) || (critical && !waiting_helps);
+  if (refuses_writes_) impatient_until_ = now + kPatience;
+  delays_writes_ = !refuses_writes_ && (critical || now < delay_end_);
+}
+
+// Other writes may be the only way out, so they wait only if they are evidently what makes the node grow.
+bool MemoryBudget::delays(Growth growth, uint64_t snapshot_bytes) const {
+  if (!delays_writes_ || growth == Growth::none) return false;
+  return growth == Growth::certain || (is_desperate() && (growth == Growth::unknown || is_significant(snapshot_bytes)));
 }
 
 // Evicted keys leave holes, which free no page until they are compacted, and a snapshot even copies them. Following every
@@ -108,18 +126,19 @@ bool MemoryBudget::request_room(uint64_t bytes, Instant now) {
 
 std::optional<uint64_t> MemoryBudget::output_limit() const {
   const bool sheds = pressure_ == MemoryPressure::critical && is_significant(sample_.output);
-  return sheds ? std::optional(headroom_ / 16) : std::nullopt;
+  return sheds ? std::optional(headroom() / 16) : std::nullopt;
 }
 
 // Many clients send a whole pipeline before they read, so the node keeps receiving from a delayed one. That saves memory
 // only while its requests are smaller than its replies.
 bool MemoryBudget::delays_reader(uint64_t unread_bytes, uint64_t input_bytes) const {
-  return pressure_ >= MemoryPressure::high && is_significant(sample_.output) && unread_bytes > kSmallOutput &&
+  const bool high = enabled() && sample_.resident >= hard_.threshold(MemoryPressure::high);
+  return high && is_significant(sample_.output) && unread_bytes > kSmallOutput &&
          (input_bytes < std::max(unread_bytes, kMegabyte) || is_desperate());
 }
 
 // At 96%, holding and refusing writes has not stopped the growth.
-bool MemoryBudget::is_desperate() const { return enabled() && sample_.resident >= leaving(16); }
+bool MemoryBudget::is_desperate() const { return enabled() && sample_.resident >= hard_.leaving(16); }
 
 bool MemoryBudget::drops_reader(Nanos idle, uint64_t input_bytes) const {
   return idle > kReaderPatience || (is_desperate() && input_bytes >= kMegabyte);
@@ -130,9 +149,21 @@ bool MemoryBudget::cancels_snapshot(uint64_t held_bytes, bool replica) const {
   return is_significant(held_bytes) && (is_desperate() || (replica && refuses_writes_));
 }
 
-// A script that fails keeps its earlier writes. One that has written therefore gets 99% instead of 94%.
-bool MemoryBudget::fits_script(uint64_t bytes, bool has_written, uint64_t resident) const {
-  return !enabled() || bytes <= 4 * kMegabyte || resident <= leaving(has_written ? 4 : 24);
+// Without a budget, the operator has set no memory aside, so the margin of a large node is kept small.
+MemoryBudget::Limit MemoryBudget::limit_for_requests() const {
+  if (enabled()) return hard_;
+  return {hard_.bytes, std::min(hard_.bytes / 4, std::max(256 * kMegabyte, hard_.bytes / 16))};
+}
+
+// A script that fails keeps its earlier writes. A costly request therefore gets 99% instead of 94%.
+bool MemoryBudget::fits_request(uint64_t resident, bool costly) const {
+  constexpr uint64_t kKernelBytes = 2 * kMegabyte;  // what the kernel charges even a small container for
+  const Limit limit = limit_for_requests();
+  return limit.bytes == 0 || resident <= limit.leaving(24) || (costly && resident + kKernelBytes <= limit.leaving(4));
+}
+
+bool MemoryBudget::fits_value(uint64_t resident) const {
+  return hard_.bytes == 0 || resident < limit_for_requests().threshold(MemoryPressure::critical);
 }
 
 }  // namespace holdfast::node

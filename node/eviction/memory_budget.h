@@ -2,6 +2,7 @@
 //
 // maxmemory counts neither fragmentation nor most buffers, but the kernel does, and kills the process. The budget compares
 // the kernel's figure with thresholds in the headroom, which is the part of the limit above maxmemory, up to a quarter.
+// A soft limit, above which the kernel only slows the process down, causes no measure that fails a command.
 // See docs/internals/memory-limits.md.
 #pragma once
 
@@ -19,7 +20,7 @@ enum class MemoryPressure : uint8_t {
   none,
   moderate,  // From 84%, the node returns free pages and compacts.
   high,      // From 88%, it also slows down the clients that make it grow.
-  critical,  // From 93%, it holds writes, and then refuses them.
+  critical,  // From 93%, it refuses the writes that need memory. It holds them first if that may help.
 };
 std::string_view pressure_name(MemoryPressure pressure);
 
@@ -34,13 +35,24 @@ class MemoryBudget {
     uint64_t output = 0;      // waits for clients to read it
     bool recovering = false;  // background work is under way that will free memory
     uint64_t site_metadata = 0;
+    bool may_evict = false;
+  };
+  // What a request does to the node's memory.
+  enum class Growth : uint8_t {
+    none,
+    by_snapshot,  // It grows only if a snapshot must keep the old values, as with DEL or LPOP.
+    unknown,      // a script whose client's previous one needed no memory
+    certain,
   };
 
-  // The budget is off unless maxmemory is set and below the limit.
-  void configure(uint64_t limit, uint64_t max_memory);
-  bool enabled() const { return headroom_ != 0; }
-  uint64_t limit() const { return limit_; }
-  uint64_t headroom() const { return headroom_; }
+  // `limit` is the lower of the soft and the hard limit. Unless maxmemory is set and below the hard one, the budget is off,
+  // and only fits_request() and fits_value() apply.
+  void configure(uint64_t limit, uint64_t hard_limit, uint64_t max_memory);
+  bool enabled() const { return hard_.headroom != 0; }
+  // These belong to the limit that the node tries to stay below.
+  uint64_t limit() const { return target_.bytes; }
+  uint64_t headroom() const { return target_.headroom; }
+  uint64_t hard_limit() const { return hard_.bytes; }
 
   void measured(const Sample& sample, Instant now);
   // Lowers or raises eviction_limit() after a measurement. `counted` is the memory that counts toward maxmemory.
@@ -59,6 +71,7 @@ class MemoryBudget {
   uint64_t allowance() const;
 
   bool delays_writes() const { return delays_writes_; }
+  bool delays(Growth growth, uint64_t snapshot_bytes) const;
   bool refuses_writes() const { return refuses_writes_; }
   // A replica cannot refuse its primary's writes, so it waits for as long as that helps.
   bool delays_stream() const { return delays_writes_ || (refuses_writes_ && sample_.recovering); }
@@ -70,24 +83,36 @@ class MemoryBudget {
   std::optional<uint64_t> output_limit() const;
   bool cancels_snapshot(uint64_t held_bytes, bool replica) const;
   uint64_t eviction_limit() const { return std::min(eviction_limit_, max_memory_ - requested_room_); }
-  // Returns whether a script may take `bytes` in all, which would bring the process to `resident`.
-  bool fits_script(uint64_t bytes, bool has_written, uint64_t resident) const;
+  // Returns whether one request or script may bring the process to `resident`. `costly`: a failure would hurt, because the
+  // request has already written, for example.
+  bool fits_request(uint64_t resident, bool costly) const;
+  // Returns the same for a value that stays.
+  bool fits_value(uint64_t resident) const;
 
  private:
+  struct Limit {
+    uint64_t bytes = 0, headroom = 0;
+    uint64_t leaving(uint64_t percent_of_headroom) const { return bytes - headroom / 100 * percent_of_headroom; }
+    uint64_t threshold(MemoryPressure pressure) const;
+  };
+
   uint64_t threshold(MemoryPressure pressure) const;
-  uint64_t leaving(uint64_t percent_of_headroom) const { return limit_ - headroom_ / 100 * percent_of_headroom; }
-  bool is_significant(uint64_t bytes) const { return bytes > headroom_ / 16; }
+  Limit limit_for_requests() const;
+  bool is_significant(uint64_t bytes) const { return bytes > headroom() / 16; }
   bool is_desperate() const;
   uint64_t step() const;
   Nanos delay_for(const Sample& sample) const;
 
-  uint64_t limit_ = 0, max_memory_ = 0, headroom_ = 0, eviction_limit_ = 0;
+  Limit hard_;
+  Limit target_;  // the soft limit if it is above maxmemory, and otherwise the hard one
+  uint64_t max_memory_ = 0, eviction_limit_ = 0;
   uint64_t requested_room_ = 0;
   Instant room_end_{};
   Sample sample_;
   MemoryPressure pressure_ = MemoryPressure::none;
   bool delays_writes_ = false, refuses_writes_ = false;
   Instant delay_end_{};
+  Instant impatient_until_{};  // Holding writes has recently failed to help.
   std::optional<Instant> critical_since_;
   std::optional<Instant> stuck_since_;  // Pressure is high, and only eviction can relieve it.
 };

@@ -32,6 +32,7 @@
 #include "node/engine/commit_gate.h"
 #include "node/engine/memory_analyses.h"
 #include "node/engine/statistics.h"
+#include "node/io/background/process_facts.h"
 #include "node/io/persistence/counted_source.h"
 #include "node/io/persistence/state_adoption.h"
 #include "node/io/process/settings.h"
@@ -418,6 +419,17 @@ void NodeServer::configure_parts() {
   if (cluster_ != nullptr) cluster_->configure();
 }
 
+// A percentage in maxmemory follows a container that is resized.
+void NodeServer::follow_memory_limit() {
+  MaxMemory& maxmemory = options_.maxmemory;
+  const uint64_t bytes = system_memory_bytes() * maxmemory.percent / 100;
+  if (maxmemory.percent == 0 || bytes == maxmemory.bytes || node_.in_transaction()) return;
+  log::notice("The memory limit is now {} MB, so maxmemory {}% changes from {} to {} bytes.",
+              system_memory_bytes() >> 20, maxmemory.percent, maxmemory.bytes, bytes);
+  maxmemory.bytes = bytes;
+  configure_parts();
+}
+
 void NodeServer::show_title() const {
   server::show_title(options_, cluster_ != nullptr ? "[cluster]" : "", config_file_);
 }
@@ -571,6 +583,7 @@ void NodeServer::tick() {
   // The server no longer counts the connections of PROXY WATCH, but they still take descriptors.
   server_.settings.max_clients = options_.maxclients - std::min(proxy_watchers_.size(), options_.maxclients / 2);
   memory_.tick();
+  follow_memory_limit();
   compactor_.tick();
   compression_.tick();
   snapshots_.tick();

@@ -84,6 +84,7 @@ class NodeServer {
   void register_changes();
   void register_site_changes();
   void configure_parts();
+  void follow_memory_limit();
   void show_title() const;
   std::vector<config::LateMistake> load_access();
   void watch_password_files();

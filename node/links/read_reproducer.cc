@@ -91,6 +91,7 @@ std::string_view ReadReproducer::operator()(std::string_view text) {
   session_.set_protocol(static_cast<int>(protocol));
   session_.no_touch = true;
   session_.reply().buffer().clear();
+  session_.reply().truncate_large_replies();  // The client may have got an error because its reply was too large.
   const Request request(session_, args, *command, Origin::log);  // with this origin, XREAD does not block
   const KeyScope scope(request.context);
   Call call(node_, node_.server(), node_.keys(), request);

@@ -5,6 +5,7 @@ import pathlib
 import re
 import resource
 import signal
+import socket
 import subprocess
 import threading
 
@@ -137,6 +138,27 @@ def test_a_low_file_limit_reduces_maxclients_and_the_one_too_many_is_refused(spa
     assert "max number of clients reached" in refused.stdout + refused.stderr
     held.pop().close()
     harness.poll(lambda: "PONG" in harness.redis_cli(node.port, "ping"), 5, "room for another client")
+
+
+def test_a_client_that_left_during_a_stall_frees_its_place(space):
+    node = space.node("node", "maxclients 2\n")
+
+    def connect() -> socket.socket:
+        connection = socket.create_connection(node.address, harness.patience(20))
+        connection.sendall(b"PING\r\n")
+        return connection
+
+    def served() -> socket.socket | None:
+        connection = connect()
+        return connection if connection.recv(100) == b"+PONG\r\n" else connection.close()
+
+    with harness.poll(served, 10, "the first client is served"):
+        leaving = harness.poll(served, 10, "the second client is served")
+        node.pause()
+        leaving.close()
+        with connect() as next_one:
+            node.resume()
+            assert next_one.recv(100) == b"+PONG\r\n"
 
 
 @pytest.mark.parametrize("command", ["HRANDFIELD h", "SRANDMEMBER s", "ZRANDMEMBER z"])

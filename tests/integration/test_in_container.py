@@ -54,6 +54,21 @@ def test_maxmemory_is_a_percentage_of_the_limit_and_is_rewritten_as_one(space):
         assert rewritten() == ["maxmemory 100mb"]
 
 
+def test_a_percentage_follows_a_container_that_is_resized(space):
+    node = start(space, limited(space, 400), "node", "maxmemory 50%\nmaxmemory-policy allkeys-lru\nenable-debug-command yes\n").wait_ready()
+    with node.client() as client:
+        client.execute_command("DEBUG", "POPULATE", 6000, "key", 10_000)
+        limited(space, 100)
+        poll(lambda: client.config_get("maxmemory") == {"maxmemory": str(50 * MB)}, 20, "maxmemory is lowered")
+        poll(lambda: client.dbsize() < 5200, 20, "keys are evicted")
+        limited(space, 300)
+        poll(lambda: client.info("memory")["maxmemory"] == 150 * MB, 20, "maxmemory is raised")
+        client.config_set("maxmemory", "60mb")
+        limited(space, 200)
+        poll(lambda: client.info("memory")["total_system_memory"] == 200 * MB, 20, "the new limit is read")
+        assert client.info("memory")["maxmemory"] == 60 * MB
+
+
 def test_a_limit_without_maxmemory_is_reported(space):
     prefix = limited(space, 96)
     assert f"{WARNING} of 96 MB, but maxmemory is not set" in start(space, prefix, "node", "").wait_ready().log()

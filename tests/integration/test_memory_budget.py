@@ -192,11 +192,11 @@ def test_many_clients_with_one_large_reply_each_take_turns(containers: Container
 def test_one_large_unread_reply_does_not_stop_writes(containers: Containers) -> None:
     node = containers.full()
     with node.client(timeout=120) as client, socket.create_connection(node.address) as reader:
-        client.set("v", "x" * (LIMIT // 20_000))
-        reader.sendall(b"MGET" + b" v" * 4200 + b"\r\n")
-        node.wait_log("does not read its replies in time")
-        poll(lambda: client.set("key", "value"), 10, "a write succeeds")
-    containers.nodes.clear()  # The peak is not checked, because the budget cannot limit a single reply.
+        client.sadd("set", "x" * 10_000)
+        reader.sendall(b"SRANDMEMBER set -%d\r\nPING\r\n" % (LIMIT * 0.15 // 10_000))
+        write_unrefused(node, 0.1, 960)
+        node.wait_log("does not read its replies in time", 60)
+        assert client.set("key", "value")
 
 
 def test_a_pipeline_that_is_sent_before_any_reply_is_read_completes(containers: Containers) -> None:

@@ -17,6 +17,19 @@ void refuse_field_expiry(Call& call) {
   call.reply.error(unsupported_at_site("This expiry option", "sites cannot merge the expiries of hash fields"));
 }
 
+// Returns whether there is memory for the reply. The values of fields that were deleted before a refusal would be lost.
+template <class Fields>
+bool reserve_values(Call& call, const HashObject& hash, const Fields& fields) {
+  if (!call.in_exec && hash.memory_bytes() < resp::MemoryRoom::kStep) return true;
+  HashObject::Scratch scratch;
+  size_t bytes = resp::Writer::kBulkOverhead;
+  for (size_t i = 0; i < fields.count; ++i) {
+    const auto value = hash.get(fields.at(call, i), scratch, call.keys.hidden_before_ms());
+    bytes += resp::Writer::kBulkOverhead + (value ? value->size() : 0);
+  }
+  return call.reply.reserve(bytes) || !call.reply.refused();
+}
+
 void hgetdel(Call& call) {
   const std::string_view key = call.args[1];
   const auto fields = read_fields(call);
@@ -25,6 +38,7 @@ void hgetdel(Call& call) {
   bool answered = false;
   const auto edited = edit_hash(call, key, *fields, IfAbsent::leave, [&](HashObject& hash) {
     answered = true;
+    if (!reserve_values(call, hash, *fields)) return changes.count();
     call.reply.array(fields->count);
     HashObject::Scratch scratch;
     for (size_t i = 0; i < fields->count; ++i) {

@@ -63,6 +63,7 @@ class RandomFields {
   // Replies `count` different random fields, or all if there are fewer.
   void distinct(size_t count) {
     const size_t size = hash_->visible(before_);
+    if (count < size && !call_.reply.claim(pick_bytes(size, count))) return;
     if (count >= size) {
       begin(size);
       hash_->for_each([&](std::string_view field, std::string_view value, int64_t) { one(field, value); }, before_);

@@ -49,19 +49,22 @@ size_t spacing_bytes(const json::Spacing& spacing, View value, size_t level) {
   return bytes;
 }
 
-// Reserves room for a large value and its framing, so that the buffer does not double for the last few bytes.
-void append_compact(std::string& out, View value) {
-  if (value.memory_bytes() > json::kMaxPackedBytes) {
-    out.reserve(out.size() + json::text_size(value) + resp::Writer::kBulkOverhead);
-  }
-  json::append_text(out, value);
+// Reserves room for a large value and its framing, so that the buffer does not double for the last few bytes. Returns false
+// if the reply cannot grow. A small value is appended before its size is known, so the next call notices that.
+bool reserve_text(resp::Writer& reply, View value, size_t spacing = 0) {
+  const size_t text = value.memory_bytes() > json::kMaxPackedBytes ? json::text_size(value) : 0;
+  const size_t bytes = text + spacing + resp::Writer::kBulkOverhead;
+  if (!reply.reserve(bytes)) return false;
+  if (text > 0) reply.buffer().reserve(reply.buffer().size() + bytes);
+  return true;
 }
 
 }  // namespace
 
 void write_text(resp::Writer& reply, View value) {
   const size_t start = reply.buffer().size();
-  append_compact(reply.buffer(), value);
+  if (!reserve_text(reply, value)) return;
+  json::append_text(reply.buffer(), value);
   frame_as_bulk(reply.buffer(), start);
 }
 
@@ -173,8 +176,10 @@ void TextReply::break_line() {
 }
 
 Result<> TextReply::print_value(View value) {
-  if (is_compact(spacing_)) {
-    append_compact(out_, value);
+  const bool compact = is_compact(spacing_);
+  if (!reserve_text(call_.reply, value, compact ? 0 : spacing_bytes(spacing_, value, level_))) return reply_too_large();
+  if (compact) {
+    json::append_text(out_, value);
   } else {
     json::append_spaced_text(out_, value, spacing_, level_);
   }

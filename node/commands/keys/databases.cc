@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "node/commands/support/arguments.h"
 #include "node/commands/support/scan_options.h"
+#include "node/commands/support/working_memory.h"
 #include "node/engine/flush_waits.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
@@ -48,7 +49,8 @@ void scan(Call& call) {
     ++seen;
     if (!options.matches(entry.key()) || visible.hides(entry.key())) return;
     if (options.type && !iequals(*options.type, type_name(entry.type()))) return;
-    (call.keys.is_expired(entry) ? expired : found).emplace_back(entry.key());
+    auto& keys = call.keys.is_expired(entry) ? expired : found;
+    if (claim_element(call, entry.key(), keys)) keys.emplace_back(entry.key());
   };
   for (int64_t buckets = 0; buckets < options.most_buckets(); ++buckets) {
     cursor = call.keys.scan(call.db(), cursor, visit);

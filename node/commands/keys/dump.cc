@@ -102,7 +102,8 @@ void dump(Call& call) {
   const Entry* entry = call.keys.read(call.db(), call.args[1]);
   if (entry == nullptr) return call.reply.null();
   const auto& config = call.node.config();
-  call.reply.own_bulk(dump_payload(entry->value(), config.rdb_compression, config.rdb_dialect));
+  const auto claim = [&](size_t bytes) { return call.reply.claim(bytes); };
+  call.reply.own_bulk(dump_payload(entry->value(), config.rdb_compression, config.rdb_dialect, claim));
 }
 
 void restore(Call& call) {

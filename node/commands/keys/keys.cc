@@ -93,11 +93,13 @@ void copy(Call& call) {
   if (source == nullptr) return call.reply.integer(0);
   const bool replaced = call.keys.find(to_db, to) != nullptr;
   if (replaced && !replace) return call.reply.integer(0);
-  // Other large objects share their memory with the copy.
   if (source->type() == ValueType::bloom) {
     const Result<> fits = check_memory(call, "the Bloom filter", source->memory_bytes());
     if (!fits) return call.reply.error(fits.error().text);
   }
+  const ValueType type = source->type();
+  const bool shares = type == ValueType::list || type == ValueType::stream || type == ValueType::json;
+  if (!shares && !call.reply.claim(source->memory_bytes())) return;
   if (const auto expires_at = source->expires_at()) {
     call.keys.set(to_db, to, source->value().clone(), *expires_at);
   } else {

@@ -58,6 +58,7 @@ bool parse_migrate(Call& call, MigrateOptions& options) {
 std::vector<std::string_view> encode_keys(Call& call, const MigrateOptions& options, Migration& migration) {
   std::vector<std::string_view> present;
   resp::Writer out(migration.restores);
+  const auto claim = [&](size_t bytes) { return call.reply.claim(bytes); };
   const std::string_view restore = call.node.cluster() == nullptr ? "RESTORE" : "RESTORE-ASKING";
   for (const std::string_view key : options.keys) {
     const Entry* entry = call.keys.find(call.db(), key);
@@ -67,7 +68,9 @@ std::vector<std::string_view> encode_keys(Call& call, const MigrateOptions& opti
       ttl = std::max<int64_t>(to_unix_ms(*expires_at) - call.now_ms(), 1);
     const auto digits = fmt::format_int(ttl);
     const std::string payload =
-        dump_payload(entry->value(), call.node.config().rdb_compression, call.node.config().rdb_dialect);
+        dump_payload(entry->value(), call.node.config().rdb_compression, call.node.config().rdb_dialect, claim);
+    const size_t needed = migration.restores.size() + payload.size();
+    if (!claim(needed > migration.restores.capacity() ? needed : payload.size()) || call.reply.refused()) return {};
     std::vector<std::string_view> words = {restore, key, {digits.data(), digits.size()}, payload};
     if (options.replace) words.emplace_back("REPLACE");
     out.command(words);

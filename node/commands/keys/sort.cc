@@ -17,6 +17,7 @@
 #include "node/collections/zset_object.h"
 #include "node/commands/support/at_site.h"
 #include "node/commands/support/objects.h"
+#include "node/commands/support/working_memory.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -130,10 +131,12 @@ std::optional<std::string> look_up(Call& call, std::string_view pattern, std::st
 // The elements to sort, in the order of the value at first. Each text is followed by a zero byte.
 class Elements {
  public:
+  explicit Elements(resp::Writer& reply) : reply_(&reply) {}
   void reserve(size_t count) { texts_.reserve(count); }
   void add(std::string_view text) { texts_.push_back(keep(text)); }
-  // Copies a text to where it stays as long as this object.
+  // Copies a text to where it stays as long as this object. Returns an empty one once the reply has been refused.
   std::string_view keep(std::string_view text) {
+    if (!reply_->claim(text.size() + sizeof text)) return "";
     auto* const copy = static_cast<char*>(memory_->allocate(text.size() + 1, 1));
     *std::ranges::copy(text, copy).out = '\0';
     return {copy, text.size()};
@@ -143,6 +146,7 @@ class Elements {
   void replace(std::vector<std::string_view> texts) { texts_ = std::move(texts); }
 
  private:
+  resp::Writer* reply_;
   std::unique_ptr<std::pmr::monotonic_buffer_resource> memory_ =
       std::make_unique<std::pmr::monotonic_buffer_resource>();
   std::vector<std::string_view> texts_;
@@ -273,7 +277,7 @@ struct Sorted {
 };
 
 Sorted sort_elements(Call& call, const Object* object, SortQuery& query) {
-  Sorted sorted;
+  Sorted sorted{Elements(call.reply)};
   if (object == nullptr) return sorted;
   // Sets have no order, but a stored result must be the same on replicas, and a script does the same each time.
   const bool repeatable = query.store || call.node.running_script() != nullptr;
@@ -286,6 +290,7 @@ Sorted sort_elements(Call& call, const Object* object, SortQuery& query) {
   const SortedRange shown = cut_limit(query, object->size());
   const SortedRange range = query.unsorted ? shown : SortedRange{0, object->size()};
   const bool backwards = query.unsorted && query.descending;
+  if (!call.reply.claim(range.count * sizeof(std::string_view))) return sorted;
   sorted.elements.reserve(range.count);
   if (object->type() == ValueType::list) {
     load(static_cast<const ListObject&>(*object), range.start, range.count, backwards, sorted.elements);
@@ -299,7 +304,9 @@ Sorted sort_elements(Call& call, const Object* object, SortQuery& query) {
     });
   }
   // `object` is invalid from here on: looking up keys may remove expired ones.
-  if (query.unsorted) return sorted;
+  if (query.unsorted || call.reply.refused()) return sorted;
+  if (!call.reply.claim(range.count * sizeof(Weighed<std::string_view>) + shown.count * sizeof(std::string_view)))
+    return sorted;
   if (query.alpha) {
     sort_by_text(call, query, shown, sorted.elements);
   } else {
@@ -311,7 +318,7 @@ Sorted sort_elements(Call& call, const Object* object, SortQuery& query) {
 // Calls take(value) for each value of the result, with null if a pattern found nothing.
 template <class Take>
 void for_each_result(Call& call, const SortQuery& query, const Elements& elements, Take&& take) {
-  for (size_t i = 0; i < elements.size(); ++i) {
+  for (size_t i = 0; i < elements.size() && !call.reply.refused(); ++i) {
     const std::string_view element = elements[i];
     if (query.get.empty()) {
       take(&element);
@@ -330,8 +337,10 @@ void store_result(Call& call, const SortQuery& query, const Elements& elements) 
   auto list = std::make_unique<ListObject>();
   const ListObject::Limits limits = list_limits(call);
   for_each_result(call, query, elements, [&](const std::string_view* value) {
-    list->push(ListObject::End::tail, value == nullptr ? std::string_view() : *value, limits);
+    const std::string_view text = value == nullptr ? std::string_view() : *value;
+    if (claim_element(call, text)) list->push(ListObject::End::tail, text, limits);
   });
+  if (call.reply.refused()) return;
   const size_t size = list->size();
   if (size > 0) {
     call.keys.set(call.db(), target, Value::object(std::move(list)));

@@ -20,11 +20,14 @@ std::optional<ListEnd> read_list_end(std::string_view word) {
 
 std::string_view pop_event(ListEnd end) { return end == ListEnd::head ? "lpop" : "rpop"; }
 
-// Pops `count` elements and replies them. Requires that the list has as many.
-void take(resp::Writer& reply, ListObject& list, ListEnd end, size_t count, const ListObject::Limits& limits) {
+// Pops `count` elements and replies them. Requires that the list has as many. Returns how many it has popped, which is none
+// if the reply is refused.
+size_t take(Call& call, ListObject& list, ListEnd end, size_t count, const ListObject::Limits& limits) {
   const size_t start = end == ListEnd::head ? 0 : list.size() - count;
-  reply_elements(reply, list, {start, count}, end == ListEnd::tail);
+  reply_elements(call.reply, list, {start, count}, end == ListEnd::tail);
+  if (call.reply.refused() && call.cells == nullptr) return 0;  // A site has already recorded the pop.
   list.erase_range(start, count, limits);
+  return count;
 }
 
 // Describes a pop of up to `most` elements to the other sites. A list that is rotated gets them back at `pushed_to`.
@@ -37,6 +40,19 @@ void record_pop(Call& call, std::string_view key, ListEnd end, size_t most, std:
                         {.removed = removed, .pushed = pushed_to ? count : 0, .at_head = pushed_to == ListEnd::head});
 }
 
+// Returns false if there is no memory for the reply, which must be known before the pop is recorded.
+bool record_replied_pop(Call& call, std::string_view key, ListEnd end, size_t most) {
+  const Entry* entry = call.keys.peek(call.db(), key);
+  if (most > 0 && entry != nullptr && entry->type() == ValueType::list) {
+    const Opened<ListObject> list(*entry);
+    const size_t count = std::min(most, list->size());
+    call.reply.reserve(reply_bytes(*list, {end == ListEnd::head ? 0 : list->size() - count, count}));
+    if (call.reply.refused()) return false;
+  }
+  record_pop(call, key, end, most);
+  return true;
+}
+
 void pop(Call& call, ListEnd end) {
   const std::string_view key = call.args[1];
   std::optional<int64_t> count;
@@ -46,17 +62,14 @@ void pop(Call& call, ListEnd end) {
     if (!count) return;
   }
   const ListObject::Limits limits = list_limits(call);
-  if (call.cells != nullptr) record_pop(call, key, end, count.value_or(1));
+  if (call.cells != nullptr && !record_replied_pop(call, key, end, count.value_or(1))) return;
   bool present = false;
   const Edited popped = edit_object<ListObject>(call, key, IfAbsent::leave, [&](ListObject& list) {
     present = true;
     const size_t most = count ? std::min(static_cast<size_t>(*count), list.size()) : 1;
     if (count) call.reply.array(most);
-    if (most == 1) {
-      list.pop(end, [&](std::string_view value) { call.reply.bulk(value); });
-    } else {
-      take(call.reply, list, end, most, limits);
-    }
+    if (most != 1 || call.reply.counting()) return take(call, list, end, most, limits);
+    list.pop(end, [&](std::string_view value) { call.reply.bulk(value); });
     return most;
   });
   if (popped.wrong) return;
@@ -69,12 +82,10 @@ void rpop(Call& call) { pop(call, ListEnd::tail); }
 
 // Pops up to `most` elements and replies each as a bulk string. Requires that the key holds a list.
 void pop_elements(Call& call, std::string_view key, ListEnd end, size_t most) {
-  if (call.cells != nullptr) record_pop(call, key, end, most);
+  if (call.cells != nullptr && !record_replied_pop(call, key, end, most)) return;
   const ListObject::Limits limits = list_limits(call);
   const Edited popped = edit_object<ListObject>(call, key, IfAbsent::leave, [&](ListObject& list) {
-    const size_t count = std::min(most, list.size());
-    take(call.reply, list, end, count, limits);
-    return count;
+    return take(call, list, end, std::min(most, list.size()), limits);
   });
   notify_edit(call, popped, kNotifyList, pop_event(end), key);
 }

@@ -45,17 +45,25 @@ void reply_stretch(resp::Writer& reply, const ListObject::Stretch& stretch) {
 
 // Has a long reply's buffer grow once: each growth copies it to pages that the kernel must clear first.
 void make_room(resp::Writer& reply, const ListObject& list, ListRange range) {
-  constexpr size_t kLongRange = 1000, kFrame = 10;  // around an element: $100 CR LF ... CR LF
+  constexpr size_t kLongRange = 1000;
   if (range.count < kLongRange) return;
-  size_t bytes = 0;
-  list.for_stretches(range.start, range.count, [&](const ListObject::Stretch& stretch) {
-    bytes += stretch.count * kFrame;
-    bytes += stretch.pack == nullptr ? stretch.plain.size() : stretch.pack->size_bytes() - stretch.from;
-  });
-  reply.buffer().reserve(reply.buffer().size() + bytes);
+  const size_t bytes = reply_bytes(list, range);
+  if (reply.reserve(bytes)) reply.buffer().reserve(reply.buffer().size() + bytes);
 }
 
 }  // namespace
+
+size_t reply_bytes(const ListObject& list, ListRange range) {
+  constexpr size_t kFrame = 10;  // around an element: $100 CR LF ... CR LF
+  size_t bytes = 0;
+  list.for_stretches(range.start, range.count, [&](const ListObject::Stretch& stretch) {
+    bytes += stretch.count * kFrame;
+    if (stretch.pack != nullptr) bytes += stretch.pack->size_bytes() - stretch.from;
+    if (stretch.pack == nullptr && stretch.plain.size() < memory::MutableText::kMappedFrom)
+      bytes += stretch.plain.size();
+  });
+  return bytes;
+}
 
 void reply_elements(resp::Writer& reply, const ListObject& list, ListRange range, bool backwards) {
   constexpr size_t kFew = 8;  // not worth a large reservation

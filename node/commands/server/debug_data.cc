@@ -151,6 +151,7 @@ void debug_object(Call& call) {
   const Entry* entry = call.keys.find_raw(call.db(), call.args[2]);
   if (entry == nullptr) return call.reply.error(kNoSuchKey);
   const Value value = entry->value();
+  if (entry->type() == ValueType::string && !call.reply.claim(value.length())) return;  // for compressing it
   const int64_t idle_ms = entry->idle_ms(call.now_ms());
   constexpr int64_t kClockBits = 0xffffff;
   std::string text =

@@ -11,6 +11,7 @@
 #include "node/commands/support/arguments.h"
 #include "node/commands/support/at_site.h"
 #include "node/commands/support/objects.h"
+#include "node/commands/support/working_memory.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -68,12 +69,16 @@ void intersect(Sets sets, Visit&& visit) {
   });
 }
 
-void unite(const Sets& sets, SetObject& result, const EncodingLimits& limits) {
+void unite(Call& call, const Sets& sets, SetObject& result) {
+  const EncodingLimits& limits = call.node.config().encodings;
   size_t members = 0;
   for (const SetObject* set : sets) members += set == nullptr ? 0 : set->size();
   ListpackSearch search(members);
   for (const SetObject* set : sets) {
-    if (set != nullptr) set->for_each([&](std::string_view member) { result.add(member, limits, &search); });
+    if (set == nullptr) continue;
+    set->for_each([&](std::string_view member) {
+      if (claim_element(call, member)) result.add(member, limits, &search);
+    });
   }
 }
 
@@ -93,7 +98,7 @@ enum class SetOperation : uint8_t { intersection, united, difference };
 
 // Calls visit(member) for each member of the result.
 template <class Visit>
-void compute(SetOperation operation, const Sets& sets, const EncodingLimits& limits, Visit&& visit) {
+void compute(Call& call, SetOperation operation, const Sets& sets, Visit&& visit) {
   switch (operation) {
     case SetOperation::intersection:
       return intersect(sets, [&](std::string_view member) {
@@ -104,7 +109,7 @@ void compute(SetOperation operation, const Sets& sets, const EncodingLimits& lim
       return subtract(sets, visit);
     case SetOperation::united: {
       SetObject all;
-      unite(sets, all, limits);
+      unite(call, sets, all);
       all.for_each(visit);
     }
   }
@@ -115,7 +120,7 @@ void reply_result(Call& call, SetOperation operation) {
   if (!found) return;
   const size_t mark = call.reply.begin_deferred();
   size_t count = 0;
-  compute(operation, found->sets, call.node.config().encodings, [&](std::string_view member) {
+  compute(call, operation, found->sets, [&](std::string_view member) {
     call.reply.bulk(member);
     ++count;
   });
@@ -129,12 +134,15 @@ void store_result(Call& call, SetOperation operation, std::string_view event) {
   const EncodingLimits& limits = call.node.config().encodings;
   auto result = std::make_unique<SetObject>();
   if (operation == SetOperation::united) {
-    unite(found->sets, *result, limits);
+    unite(call, found->sets, *result);
   } else {
     const SetObject* first = found->sets.front();  // the result has no more members than this
     ListpackSearch search(first == nullptr ? 0 : first->size());
-    compute(operation, found->sets, limits, [&](std::string_view member) { result->add(member, limits, &search); });
+    compute(call, operation, found->sets, [&](std::string_view member) {
+      if (claim_element(call, member)) result->add(member, limits, &search);
+    });
   }
+  if (call.reply.refused()) return;
   const size_t size = result->size();
   if (size > 0) {
     call.keys.set(call.db(), target, Value::object(std::move(result)));

@@ -44,7 +44,10 @@ void pop_one(Call& call) {
   std::string member;
   const auto edited = edit_object<SetObject>(call, key, IfAbsent::leave, [&](SetObject& set) -> size_t {
     SetObject::Scratch scratch;
-    member = set.random(call.node.random(), scratch);
+    const std::string_view picked = set.random(call.node.random(), scratch);
+    call.reply.bulk(picked);
+    if (call.reply.refused()) return 0;
+    member = picked;
     if (call.cells != nullptr) call.cells->remove(key, {CellType::set, member});
     return set.remove(member);
   });
@@ -52,7 +55,6 @@ void pop_one(Call& call) {
   if (edited.changes == 0) return call.reply.null();
   call.rewrite({"SREM", key, member});
   notify_edit(call, edited, kNotifySet, "spop", key);
-  call.reply.bulk(member);
 }
 
 // Pops all members, which deletes the key.
@@ -62,6 +64,7 @@ void pop_all(Call& call, const SetObject& set) {
   const size_t size = set.size();
   call.reply.set(size);
   set.for_each([&](std::string_view member) { call.reply.bulk(member); });
+  if (call.reply.refused()) return;
   if (call.cells != nullptr) {
     std::vector<std::string> members;
     set.for_each([&](std::string_view member) { members.emplace_back(member); });
@@ -80,9 +83,18 @@ void pop_some(Call& call, size_t count) {
   const std::string_view key = call.args[1];
   const EncodingLimits& limits = call.node.config().encodings;
   std::vector<std::string> taken;
-  taken.reserve(count);
   const auto edited = edit_object<SetObject>(call, key, IfAbsent::leave, [&](SetObject& set) {
-    draw_distinct(set, call.node.random(), count, [&](std::string_view member) { taken.emplace_back(member); });
+    if (!call.reply.claim(pick_bytes(set.size(), count) + count * sizeof(std::string))) return size_t{0};
+    taken.reserve(count);
+    call.reply.set(count);
+    size_t bytes = 0;
+    draw_distinct(set, call.node.random(), count, [&](std::string_view member) {
+      call.reply.bulk(member);
+      bytes += member.size();
+      if (call.reply.claim(member.size())) taken.emplace_back(member);
+    });
+    // The members also go to the AOF and the replicas.
+    if (!call.reply.claim(call.node.effects().wanted() ? 3 * bytes : 0) || call.reply.refused()) return size_t{0};
     record_removals(call, key, CellType::set, taken);
     const size_t left = set.size() - count;
     for (const std::string& member : taken) set.remove(member);
@@ -90,6 +102,7 @@ void pop_some(Call& call, size_t count) {
     if (left * 5 <= count) set.rebuild(limits);
     return count;
   });
+  if (edited.changes == 0) return;
   for (size_t i = 0; i < taken.size(); i += kMaxInOne) {
     std::vector<std::string_view> words{"SREM", key};
     words.insert(words.end(), taken.begin() + static_cast<ptrdiff_t>(i),
@@ -98,8 +111,6 @@ void pop_some(Call& call, size_t count) {
   }
   call.no_propagation();
   notify_edit(call, edited, kNotifySet, "spop", key);
-  call.reply.set(taken.size());
-  for (const std::string& member : taken) call.reply.bulk(member);
 }
 
 void spop(Call& call) {
@@ -139,7 +150,7 @@ void srandmember(Call& call) {
   } else if (static_cast<size_t>(count) >= set.size()) {
     call.reply.array(set.size());
     set.for_each([&](std::string_view member) { call.reply.bulk(member); });
-  } else {
+  } else if (call.reply.claim(pick_bytes(set.size(), static_cast<size_t>(count)))) {
     call.reply.array(static_cast<size_t>(count));
     draw_distinct(set, call.node.random(), static_cast<size_t>(count),
                   [&](std::string_view member) { call.reply.bulk(member); });

@@ -13,6 +13,7 @@
 #include "node/commands/support/arguments.h"
 #include "node/commands/support/at_site.h"
 #include "node/commands/support/objects.h"
+#include "node/commands/support/working_memory.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -227,7 +228,7 @@ std::string options_error(const Call& call, const Form& form, const Search& sear
 
 // --- The search ---
 
-std::vector<Hit> find_hits(const ZsetObject& set, const Search& search) {
+std::vector<Hit> find_hits(Call& call, const ZsetObject& set, const Search& search) {
   std::vector<Hit> hits;
   const uint64_t enough = search.any ? search.count : UINT64_MAX;
   const geo::Cover cover = geo::cover(search.shape);
@@ -240,6 +241,7 @@ std::vector<Hit> find_hits(const ZsetObject& set, const Search& search) {
       if (hits.size() >= enough) return hits;
       const geo::Point point = geo::decode(score);
       if (const auto distance = search.shape.distance_within(point)) {
+        if (!claim_element(call, cursor.member(), hits)) return {};
         hits.push_back({*distance, score, point, std::string(cursor.member())});
       }
     }
@@ -267,6 +269,7 @@ void store_hits(Call& call, const Form& form, const Search& search, std::span<co
   made->expect(hits.size(), longest, limits);
   for (const Hit& hit : hits) {
     const double score = search.store_distances ? hit.distance / search.unit : hit.score;
+    if (!claim_element(call, hit.member)) return;
     made->set(hit.member, score, limits);
   }
   const bool searches = form.kind == Form::Kind::search;
@@ -283,7 +286,8 @@ void run_search(Call& call, const Form& form) {
   if (!read_fixed_shape(call, form, found.object, search) || !read_options(call, form, found.object, search)) return;
   if (const std::string error = options_error(call, form, search); !error.empty()) return call.reply.error(error);
   std::vector<Hit> hits;
-  if (found.object != nullptr) hits = find_hits(*found.object, search);
+  if (found.object != nullptr) hits = find_hits(call, *found.object, search);
+  if (call.reply.refused() || !call.reply.claim(hits.size() * sizeof(Hit) / 2)) return;  // for sorting
   if (search.sort == Sort::none && search.count > 0 && !search.any) search.sort = Sort::ascending;
   if (search.sort == Sort::ascending) std::ranges::stable_sort(hits, {}, &Hit::distance);
   if (search.sort == Sort::descending) std::ranges::stable_sort(hits, std::greater<>(), &Hit::distance);

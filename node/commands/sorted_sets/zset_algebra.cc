@@ -13,6 +13,7 @@
 #include "node/commands/support/arguments.h"
 #include "node/commands/support/at_site.h"
 #include "node/commands/support/objects.h"
+#include "node/commands/support/working_memory.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -94,10 +95,11 @@ struct SeededHash {
   size_t operator()(const std::string& member) const { return seeded_hash(member, collection_seed()); }
 };
 
-Scored unite(const AlgebraRequest& request) {
+Scored unite(Call& call, const AlgebraRequest& request) {
   std::unordered_map<std::string, double, SeededHash> scores;
   for (const Input& input : request.inputs) {
     input.for_each_while([&](std::string_view member, double score) {
+      if (!claim_element(call, member)) return false;
       const double weighed = defined(request.weigh(input, score));
       const auto [place, fresh] = scores.try_emplace(std::string(member), weighed);
       if (!fresh) place->second = combine(place->second, weighed, request.aggregate);
@@ -105,6 +107,7 @@ Scored unite(const AlgebraRequest& request) {
     });
   }
   Scored result;
+  if (!call.reply.claim(scores.size() * sizeof(Scored::value_type))) return result;
   result.reserve(scores.size());
   while (!scores.empty()) {
     auto node = scores.extract(scores.begin());
@@ -128,11 +131,12 @@ void intersect(const AlgebraRequest& request, Found&& found) {
   });
 }
 
-Scored subtract(const AlgebraRequest& request) {
+Scored subtract(Call& call, const AlgebraRequest& request) {
   Scored result;
   request.inputs.front().for_each_while([&](std::string_view member, double score) {
     const auto others = std::span(request.inputs).subspan(1);
     if (std::ranges::none_of(others, [&](const Input& other) { return other.score(member).has_value(); })) {
+      if (!claim_element(call, member, result)) return false;
       result.emplace_back(score, member);
     }
     return true;
@@ -140,12 +144,13 @@ Scored subtract(const AlgebraRequest& request) {
   return result;
 }
 
-Scored evaluate(const AlgebraRequest& request) {
+Scored evaluate(Call& call, const AlgebraRequest& request) {
   Scored result;
-  if (request.operation == Operation::unite) result = unite(request);
-  if (request.operation == Operation::subtract) result = subtract(request);
+  if (request.operation == Operation::unite) result = unite(call, request);
+  if (request.operation == Operation::subtract) result = subtract(call, request);
   if (request.operation == Operation::intersect) {
     intersect(request, [&](std::string_view member, double score) {
+      if (!claim_element(call, member, result)) return false;
       result.emplace_back(score, member);
       return true;
     });
@@ -243,7 +248,7 @@ bool read_request(Call& call, size_t at, AlgebraRequest& request) {
 void reply_result(Call& call, Operation operation) {
   AlgebraRequest request{.operation = operation};
   if (!read_request(call, 1, request)) return;
-  const Scored result = evaluate(request);
+  const Scored result = evaluate(call, request);
   reply_elements(call.reply, result.size(), request.with_scores);
   for (const auto& [score, member] : result) reply_element(call.reply, member, score, request.with_scores);
 }
@@ -253,11 +258,14 @@ void store_result(Call& call, Operation operation, std::string_view event) {
   if (!read_request(call, 2, request)) return;
   auto made = std::make_unique<ZsetObject>();
   const EncodingLimits& limits = call.node.config().encodings;
-  const Scored result = evaluate(request);
+  const Scored result = evaluate(call, request);
   size_t longest = 0;
   for (const auto& [score, member] : result) longest = std::max(longest, member.size());
   made->expect(result.size(), longest, limits);
-  for (const auto& [score, member] : result) made->set(member, score, limits);
+  for (const auto& [score, member] : result) {
+    if (claim_element(call, member)) made->set(member, score, limits);
+  }
+  if (call.reply.refused()) return;
   store_zset(call, call.args[1], std::move(made), event);
   if (request.aggregate == Aggregate::count) propagate_stored(call, call.args[1]);
 }

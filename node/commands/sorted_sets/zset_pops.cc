@@ -10,6 +10,7 @@
 #include "node/commands/sorted_sets/zsets.h"
 #include "node/commands/support/arguments.h"
 #include "node/commands/support/objects.h"
+#include "node/commands/support/random_picks.h"
 #include "node/engine/blocking.h"
 #include "node/engine/node.h"
 
@@ -46,17 +47,19 @@ void pop(Call& call, std::string_view key, Where where, size_t count, PopReply s
       reply.bulk(member);
       reply.real(score);
     });
-    if (call.cells != nullptr) record_removals(call, key, set, range);
+    if (call.cells != nullptr && !reply.refused()) record_removals(call, key, set, range);
     return range.from;
   };
   Edited edited;
   const auto all = typed<ZsetObject>(call, count > 1 ? call.keys.find(call.db(), key) : nullptr);
   if (all.object != nullptr && count >= all.object->size()) {
     take(*all.object);
-    edited = take_all(call, key, count);
+    if (!call.reply.refused()) edited = take_all(call, key, count);
   } else {
     edited = edit_object<ZsetObject>(call, key, IfAbsent::leave, [&](ZsetObject& set) {
-      set.remove_range(take(set), count);
+      const size_t first = take(set);
+      if (call.reply.refused()) return size_t{0};
+      set.remove_range(first, count);
       return count;
     });
   }
@@ -201,6 +204,7 @@ void reply_distinct(Call& call, const ZsetObject& set, size_t count, bool with_s
     }
     return;
   }
+  if (!call.reply.claim(pick_bytes(size, count))) return;
   std::unordered_set<size_t> chosen;
   for (size_t last = size - count; last < size; ++last) {
     size_t rank = call.node.random().below(last + 1);

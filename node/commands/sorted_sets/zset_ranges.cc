@@ -8,6 +8,7 @@
 #include "node/commands/sorted_sets/zsets.h"
 #include "node/commands/support/arguments.h"
 #include "node/commands/support/objects.h"
+#include "node/commands/support/working_memory.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -205,10 +206,13 @@ void zrangestore(Call& call) {
   if (source.object != nullptr) {
     const EncodingLimits& limits = call.node.config().encodings;
     const RankRange range = request.in(*source.object);
+    if (!call.reply.claim(range.size() * 2 * sizeof(void*))) return;
     if (request.by == By::rank) made->expect(range.size(), 0, limits);
-    visit_range(*source.object, range, request.reverse(),
-                [&](std::string_view member, double score) { made->set(member, score, limits); });
+    visit_range(*source.object, range, request.reverse(), [&](std::string_view member, double score) {
+      if (claim_element(call, member)) made->set(member, score, limits);
+    });
   }
+  if (call.reply.refused()) return;
   store_zset(call, call.args[1], std::move(made), "zrangestore");
 }
 

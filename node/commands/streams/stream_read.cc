@@ -237,6 +237,7 @@ void claim_idle(Call& call, const ReadRequest& request, std::string_view key, co
 
 void deliver(Call& call, const ReadRequest& request, std::string_view key, const StreamObject& stream,
              StreamGroup& group, StreamConsumer& consumer, const std::vector<StreamId>& idle) {
+  constexpr size_t kDeliveryBytes = 512;  // a pending entry, and its XCLAIM for the AOF and the replicas
   const size_t mark = call.reply.begin_deferred();
   const int64_t now_ms = call.now_ms();
   claim_idle(call, request, key, stream, group, consumer, idle);
@@ -244,12 +245,18 @@ void deliver(Call& call, const ReadRequest& request, std::string_view key, const
   const auto first_new = group.last_id.next();  // CLAIM also serves a group that is at the last possible ID
   StreamRange range(stream, first_new.value_or(kLastStreamId), kLastStreamId);
   while (first_new && (request.count == 0 || count < request.count) && range.next()) {
-    ++count;
+    const size_t entry_begin = call.reply.buffer().size();
     reply_stream_entry(call, range, request.claim_idle_ms ? size_t{2} : size_t{0});
     if (request.claim_idle_ms) {
       call.reply.integer(0);
       call.reply.integer(0);
     }
+    // When memory runs short, the consumer gets the entries so far, as with COUNT. The others wait for its next read.
+    if (!call.reply.claim(request.no_ack ? 0 : kDeliveryBytes) || call.reply.refused()) {
+      if (count > idle.size()) call.reply.take_back(entry_begin);
+      break;
+    }
+    ++count;
     stream.advance(group, range.id());
     if (request.no_ack) continue;
     group.assign(range.id(), consumer, now_ms, 1);

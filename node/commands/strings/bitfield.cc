@@ -4,6 +4,7 @@
 #include "common/base/text.h"
 #include "node/commands/support/arguments.h"
 #include "node/commands/support/at_site.h"
+#include "node/commands/support/working_memory.h"
 #include "node/engine/node.h"
 #include "node/types/string_bits.h"
 
@@ -131,7 +132,7 @@ void bitfield_generic(Call& call, bool read_only) {
         "keeping only one site's bitmap would lose fields. Use a hash instead, with HSET and HINCRBY"));
   }
   const Entry* entry = writes ? call.keys.find(call.db(), call.args[1]) : call.keys.read(call.db(), call.args[1]);
-  if (!string_or_none(call, entry)) return;
+  if (!string_or_none(call, entry) || (writes && !claim_change(call, entry))) return;
   Value::Scratch scratch;
   const std::string_view bytes = entry == nullptr ? std::string_view() : entry->bytes(scratch);
   const bool grows = writes && bytes.size() < end;

@@ -5,6 +5,7 @@
 
 #include "node/commands/support/arguments.h"
 #include "node/commands/support/at_site.h"
+#include "node/commands/support/working_memory.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -45,6 +46,7 @@ void setbit(Call& call) {
   if (!on) return;
   const Entry* entry = call.keys.find(call.db(), call.args[1]);
   if (!string_or_none(call, entry)) return;
+  if (!claim_change(call, entry)) return;
   const auto write = [&](MutableText& text) {
     text.grow((*offset >> 3) + 1);
     set_bit({text.data(), text.size()}, *offset, *on == 1);
@@ -228,6 +230,7 @@ void bitop(Call& call) {
     if (const Entry* entry = call.keys.peek(call.db(), keys[i])) sources[i] = entry->bytes(scratches[i]);
     length = std::max(length, sources[i].size());
   }
+  if (!call.reply.claim(length)) return;
   if (length > 0) {
     MutableText result;
     result.grow(length);

@@ -6,6 +6,7 @@
 #include "common/base/text.h"
 #include "node/commands/support/arguments.h"
 #include "node/commands/support/at_site.h"
+#include "node/commands/support/working_memory.h"
 #include "node/engine/node.h"
 #include "node/types/string_lcs.h"
 
@@ -78,7 +79,7 @@ void setrange(Call& call) {
   const Entry* entry = call.keys.find(call.db(), key);
   if (!string_or_none(call, entry)) return;
   if (patch.empty()) return call.reply.integer(entry == nullptr ? 0 : static_cast<int64_t>(length_of(*entry)));
-  if (!size_allowed(call, static_cast<uint64_t>(*offset), patch.size())) return;
+  if (!size_allowed(call, static_cast<uint64_t>(*offset), patch.size()) || !claim_change(call, entry)) return;
   const size_t end = static_cast<size_t>(*offset) + patch.size();
   if (!record_string_edit(call, key, entry == nullptr ? end : std::max(end, length_of(*entry)))) return;
   const auto write = [&](MutableText& bytes) {
@@ -247,6 +248,7 @@ void lcs(Call& call) {
     return call.reply.error("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
   }
   if (options.length) return call.reply.integer(common_subsequence_length(text_a, text_b));
+  if (!call.reply.claim(static_cast<size_t>(table_bytes))) return;
   LcsResult result;
   if (!longest_common_subsequence(text_a, text_b, result)) {
     return call.reply.error("ERR Insufficient memory, failed allocating transient memory for LCS");

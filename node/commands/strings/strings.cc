@@ -17,16 +17,15 @@ namespace {
 // keys, a pipeline may share as much as the dataset can hold, unless maxmemory-clients is there to stop it.
 bool may_share_values(const Call& call) {
   constexpr size_t kAlwaysShared = 1024 * 1024;
-  const size_t unsent = call.session.output_bytes();
+  const size_t unsent = call.session.output_bytes() - call.session.reply_buffer_used();
   return unsent < kAlwaysShared ||
          (unsent < call.node.config().max_memory_bytes && !call.node.server().client_memory.limited());
 }
 
-// Replies the value of an entry, which must be a string. In a transaction, sharing the value would cost another copy
-// of all the other replies.
+// Replies the value of an entry, which must be a string.
 void reply_value(Call& call, const Entry& entry) {
   const MutableText* text = entry.external_text();
-  if (text != nullptr && !call.in_exec && may_share_values(call)) return call.reply.shared_bulk(*text);
+  if (text != nullptr && may_share_values(call)) return call.reply.shared_bulk(*text);
   Value::Scratch scratch;
   call.reply.bulk(entry.bytes(scratch));
 }
@@ -256,10 +255,11 @@ void mget(Call& call) {
     const Entry* entry = call.keys.read(call.db(), keys[i]);
     if (entry == nullptr || entry->type() != ValueType::string) {
       call.reply.null();
-      continue;
+    } else if (entry->is_short_text()) {
+      call.reply.bulk(entry->text());
+    } else {
+      reply_value(call, *entry);
     }
-    Value::Scratch scratch;
-    call.reply.bulk(entry->bytes(scratch));
   }
 }
 

@@ -10,7 +10,7 @@
 namespace holdfast::node {
 namespace {
 
-constexpr std::string_view kNearLimit = "come too close to the memory limit of the container or machine";
+std::string near_limit(Node& node) { return fmt::format("come too close to {}", node.evictor().hard_limit_text()); }
 
 Result<> memory_refusal(std::string_view purpose, uint64_t more, std::string_view reason,
                         std::string_view advice = "") {
@@ -20,7 +20,7 @@ Result<> memory_refusal(std::string_view purpose, uint64_t more, std::string_vie
 
 // A filter's bitmap becomes resident only as it fills, so the allocated memory counts too.
 bool fits_budget(const MemoryBudget& budget, uint64_t used, uint64_t more) {
-  return budget.pressure_at(std::max(used, budget.resident()) + more) < MemoryPressure::critical;
+  return budget.fits_value(std::max(used, budget.resident()) + more);
 }
 
 // The keyspace does not count these bytes, because every write would pay for that.
@@ -61,29 +61,29 @@ Result<> check_memory(const Call& call, std::string_view purpose, uint64_t more,
 
   Evictor& evictor = node.evictor();
   const uint64_t used = node.process().used_memory();
-  if (evictor.guard() == nullptr || !evictor.guard()->budget().enabled()) {
-    // Nothing else keeps headroom, so one command may take only half of what is left.
+  MemoryBudget unguarded;
+  if (evictor.guard() == nullptr) {
     const uint64_t total = node.process().facts().total_system_bytes;
-    return total == 0 || used + 2 * more <= total ? Result<>() : memory_refusal(purpose, more, kNearLimit);
+    unguarded.configure(total, total, 0);
   }
-  MemoryBudget& budget = evictor.guard()->budget();
+  MemoryBudget& budget = evictor.guard() == nullptr ? unguarded : evictor.guard()->budget();
   if (fits_budget(budget, used, more)) {
     budget.take_room(more);
     return {};
   }
   // Evicting afterwards would be too late, because evicted keys free their pages only after compaction.
-  if (!evictor.may_evict() || !budget.request_room(more, node.clock().now())) {
-    return memory_refusal(purpose, more, kNearLimit);
+  if (!budget.enabled() || !evictor.may_evict() || !budget.request_room(more, node.clock().now())) {
+    return memory_refusal(purpose, more, near_limit(node));
   }
   evictor.start_in_background();
-  return memory_refusal(purpose, more, kNearLimit, " The node is making room, so try again in a few seconds.");
+  return memory_refusal(purpose, more, near_limit(node), " The node is making room, so try again in a few seconds.");
 }
 
 Result<> check_temporary_memory(const Call& call, std::string_view purpose, uint64_t more) {
   if (more <= kUncheckedBytes || call.origin != Origin::client) return {};
   const MemoryGuard* guard = call.node.evictor().guard();
   if (guard == nullptr || fits_budget(guard->budget(), call.node.process().used_memory(), more)) return {};
-  return memory_refusal(purpose, more, kNearLimit);
+  return memory_refusal(purpose, more, near_limit(call.node));
 }
 
 }  // namespace holdfast::node

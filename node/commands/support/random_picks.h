@@ -11,6 +11,12 @@
 
 namespace holdfast::node {
 
+// Returns about how much memory it takes to pick `count` different elements out of `size`.
+inline size_t pick_bytes(size_t size, size_t count) {
+  constexpr size_t kSetEntryBytes = 56;
+  return count * 3 > size ? size * sizeof(size_t) : count * kSetEntryBytes;
+}
+
 // Returns `count` different numbers below `size`, each set of them with the same probability. Requires count <= size.
 // Takes time in proportion to `count`.
 inline std::vector<size_t> distinct_numbers(RandomSource& random, size_t size, size_t count) {

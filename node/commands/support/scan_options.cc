@@ -6,6 +6,7 @@
 
 #include "common/base/text.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/working_memory.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -69,8 +70,8 @@ void reply_scan(Call& call, const ScanOptions& options, bool pairs, const ScanSt
   const auto visit = [&](std::string_view element, std::string_view second) {
     ++seen;
     if (!options.matches(element)) return;
-    found.emplace_back(element);
-    if (pairs && !options.names_only) found.emplace_back(second);
+    if (claim_element(call, element, found)) found.emplace_back(element);
+    if (pairs && !options.names_only && claim_element(call, second, found)) found.emplace_back(second);
   };
   uint64_t cursor = options.cursor;
   for (int64_t buckets = 0; buckets < options.most_buckets(); ++buckets) {

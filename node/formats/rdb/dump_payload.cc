@@ -44,8 +44,33 @@ Result<Parts> parts_of(std::string_view payload, PayloadCheck check) {
 
 }  // namespace
 
-std::string dump_payload(const Value& value, bool compression, RdbDialect dialect) {
-  StringSink sink;
+namespace {
+
+class PayloadSink final : public ByteSink {
+ public:
+  explicit PayloadSink(const MayAllocate& may_allocate) : may_allocate_(may_allocate) {}
+  Result<> write(std::string_view bytes) override {
+    const size_t moved = text.text().size() + bytes.size() > text.text().capacity() ? text.text().size() : 0;
+    if (may_allocate_ && !may_allocate_(moved + bytes.size())) return fail("not enough memory");
+    return text.write(bytes);
+  }
+  StringSink text;
+
+ private:
+  const MayAllocate& may_allocate_;
+};
+
+class DiscardingSink final : public ByteSink {
+ public:
+  Result<> write(std::string_view) override { return {}; }
+};
+
+}  // namespace
+
+std::string dump_payload(const Value& value, bool compression, RdbDialect dialect, const MayAllocate& may_allocate) {
+  // A string is compressed in one piece, before the sink sees any of it.
+  if (compression && may_allocate && value.type() == ValueType::string && !may_allocate(value.length())) return {};
+  PayloadSink sink(may_allocate);
   RdbEncoder out(sink, {.compression = compression, .checksum = true, .short_lzf = false});
   const ValueCodec& codec = codec_of(value.type());
   out.put_byte(codec.rdb_type(value, dialect));
@@ -53,11 +78,11 @@ std::string dump_payload(const Value& value, bool compression, RdbDialect dialec
   out.put_little_endian(static_cast<uint64_t>(rdb_version_with(codec.required_features(value), dialect)),
                         kVersionBytes);
   out.put_checksum();
-  return sink.take();
+  return sink.text.take();
 }
 
 size_t serialized_length(const Value& value, bool compression) {
-  StringSink sink;
+  DiscardingSink sink;
   RdbEncoder out(sink, {.compression = compression, .checksum = false, .short_lzf = false});
   codec_of(value.type()).write_rdb(out, value, RdbDialect::redis).run();
   return static_cast<size_t>(out.bytes_put());

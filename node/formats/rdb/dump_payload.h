@@ -7,6 +7,7 @@
 // Payloads come from clients, so nothing in them is trusted. Pure; safe from any thread.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,7 +19,10 @@
 
 namespace holdfast::node {
 
-std::string dump_payload(const Value& value, bool compression, RdbDialect dialect = RdbDialect::redis);
+// If `may_allocate` is given, it is asked before memory is taken. Once it has returned false, the payload is incomplete.
+using MayAllocate = std::function<bool(size_t bytes)>;
+std::string dump_payload(const Value& value, bool compression, RdbDialect dialect = RdbDialect::redis,
+                         const MayAllocate& may_allocate = {});
 // Returns the size of the value itself in the payload: DEBUG OBJECT's serializedlength.
 size_t serialized_length(const Value& value, bool compression);
 

@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <cstring>
 
+#include "common/fs/file_system.h"
 #include "common/memory/jemalloc.h"
 #include "common/memory/usage.h"
 #include "common/process/memory_limit.h"
@@ -38,7 +39,7 @@ std::optional<ResidentSet> read_resident_set() {
   return ResidentSet{resident * page, shared * page};
 }
 
-uint64_t system_memory = 0;
+process::MemoryLimit system_memory;
 
 }  // namespace
 
@@ -108,9 +109,15 @@ uint64_t anonymous_resident_bytes() {
   return resident ? resident->all - resident->of_files : allocator_facts().resident_bytes;
 }
 
-uint64_t system_memory_bytes() { return system_memory != 0 ? system_memory : reread_system_memory(); }
+uint64_t system_memory_bytes() { return system_memory.bytes != 0 ? system_memory.bytes : reread_system_memory().bytes; }
 
-uint64_t reread_system_memory() { return system_memory = process::memory_limit_bytes(); }
+// A process that is out of descriptors can read no file, and must not conclude that its limit is gone.
+process::MemoryLimit reread_system_memory() {
+  PosixFileSystem fs;
+  if (!system_memory.of_control_group || read_whole_file(fs, "/proc/self/cgroup"))
+    system_memory = process::memory_limit(fs);
+  return system_memory;
+}
 
 std::string system_name() {
   utsname name{};

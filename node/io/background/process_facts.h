@@ -7,6 +7,8 @@
 #include <optional>
 #include <string>
 
+#include "common/process/memory_limit.h"
+
 namespace holdfast::node {
 
 struct MemoryFacts {
@@ -21,7 +23,7 @@ uint64_t resident_set_bytes();
 uint64_t anonymous_resident_bytes();
 uint64_t
 system_memory_bytes();  // the limit of the container or machine when it was last read, because INFO is frequent
-uint64_t reread_system_memory();
+process::MemoryLimit reread_system_memory();
 std::string system_name();           // "Linux 6.1.0-18-amd64 x86_64"
 std::string executable_path();       // of this process
 std::string allocator_statistics();  // jemalloc's report, for people to read

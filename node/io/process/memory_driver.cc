@@ -18,13 +18,15 @@
 #include "node/io/background/process_facts.h"
 #include "node/io/persistence/snapshot_runner.h"
 #include "node/io/replication/primary_link.h"
+#include "node/keyspace/key_context.h"
 #include "node/scripting/lua/state.h"
 
 namespace holdfast::node {
 namespace {
 
-constexpr Millis kCheckPeriod{2};   // while requests wait
-constexpr Seconds kLimitPeriod{5};  // A container can be resized while it runs.
+constexpr Millis kCheckPeriod{2};  // while requests wait
+// A container can be resized while it runs.
+constexpr Seconds kLimitPeriod{2}, kLimitPeriodWithoutMaxmemory{10};
 constexpr Seconds kLogPeriod{60};
 
 void close_reader(server::Server& server, server::Session& session) {
@@ -55,10 +57,11 @@ MemoryDriver::MemoryDriver(boost::asio::io_context& io, const Parts& parts) : pa
   lua::State::on_growth([this](size_t bytes, size_t block) {
     using enum lua::State::Room;
     // A function library from the primary or from a file must load in any case.
-    if (!budget_.enabled() || parts_.node.running_script() == nullptr) return plenty;
+    if (parts_.node.running_script() == nullptr || (bytes <= kUnasked && !budget_.enabled())) return plenty;
     const uint64_t resident = resident_after_purge(block) + block;
-    if (!budget_.fits_script(bytes, parts_.node.running_script()->has_written(), resident)) return none;
-    return budget_.pressure_at(resident) == MemoryPressure::none ? plenty : scarce;
+    if (budget_.pressure_at(resident) == MemoryPressure::none && budget_.fits_request(resident + bytes / 4, false))
+      return plenty;
+    return bytes <= kUnasked || fits_request(block, script_has_written()) ? scarce : none;
   });
 }
 
@@ -68,10 +71,12 @@ MemoryDriver::~MemoryDriver() {
 }
 
 void MemoryDriver::configure() {
-  if (!memory::has_jemalloc()) return;
+  const process::MemoryLimit limit = reread_system_memory();
   const uint64_t max_memory = parts_.node.config().max_memory_bytes;
-  budget_.configure(max_memory == 0 ? 0 : reread_system_memory(), max_memory);
-  read_limit_at_ = parts_.node.clock().now() + kLimitPeriod;
+  read_limit_at_ = parts_.node.clock().now() + (max_memory != 0 ? kLimitPeriod : kLimitPeriodWithoutMaxmemory);
+  if (!memory::has_jemalloc()) return;
+  budget_.configure(limit.bytes, limit.hard_bytes, max_memory);
+  parts_.node.server().memory_room = this;
   measure_after_ = budget_.enabled() ? 0 : UINT64_MAX;
   parts_.compactor.set_pressure(budget_.pressure(), budget_.headroom());
 }
@@ -84,6 +89,26 @@ uint64_t MemoryDriver::resident_after_purge(uint64_t planned) {
   if (pressure == MemoryPressure::moderate && resident < purged_to_ + budget_.headroom() / 32) return resident;
   release_free_memory();
   return purged_to_ = anonymous_resident_bytes();
+}
+
+bool MemoryDriver::fits_request(uint64_t bytes, bool costly) const {
+  if (budget_.fits_request(anonymous_resident_bytes() + bytes, costly)) return true;
+  release_free_memory();
+  return budget_.fits_request(anonymous_resident_bytes() + bytes, costly);
+}
+
+bool MemoryDriver::script_has_written() const {
+  return parts_.node.running_script() != nullptr && parts_.node.running_script()->has_written();
+}
+
+// Refusing input disconnects its client, and the reply of a write may be the only copy of what it has removed.
+bool MemoryDriver::has_room(size_t bytes, Use use, bool short_before) {
+  const bool writes = KeyScope::current().author != 0;
+  const bool costly = (use != Use::work && (use != Use::reply || writes)) || script_has_written();
+  constexpr size_t kCopiesWhenPropagated = 3;
+  if (use == Use::arguments && parts_.node.effects().wanted()) bytes *= kCopiesWhenPropagated;
+  // Each further read of a long transaction would measure again, only to get the same answer.
+  return (costly || !short_before) && fits_request(bytes, costly);
 }
 
 void MemoryDriver::measure() {
@@ -107,7 +132,8 @@ void MemoryDriver::measure() {
   budget_.measured({.resident = resident,
                     .output = node.server().output_memory.all_waiting(),
                     .recovering = recovering,
-                    .site_metadata = site_metadata},
+                    .site_metadata = site_metadata,
+                    .may_evict = node.evictor().may_evict()},
                    node.clock().now());
   measure_after_ = *allocated_ + budget_.allowance();
   if (budget_.delays_stream()) {
@@ -117,18 +143,47 @@ void MemoryDriver::measure() {
   if (budget_.delays_stream() || budget_.output_limit()) check_soon();
 }
 
-bool MemoryDriver::must_wait(const server::Session& session, bool writes) const {
+bool MemoryDriver::must_wait(const server::Session& session, MemoryBudget::Growth growth) const {
   return session.type != server::ClientType::replica &&
-         ((writes && budget_.delays_writes()) ||
+         (budget_.delays(growth, parts_.snapshots.held_bytes()) ||
           (!session.no_evict && budget_.delays_reader(session.output_bytes(), session.input_bytes())));
 }
 
-bool MemoryDriver::holds(server::Session& session, bool writes) {
-  if (!must_wait(session, writes)) return false;
+bool MemoryDriver::holds(server::Session& session, MemoryBudget::Growth growth) {
+  if (!must_wait(session, growth)) return false;
   session.blocked = delayed_ = true;
-  held_.push_back({session.id, writes});
+  held_.push_back({session.id, growth});
   check_soon();
   return true;
+}
+
+bool MemoryDriver::holds_for_room(server::Session& session) {
+  server::Server& server = parts_.node.server();
+  const WithoutRoom first{session.handled_requests, RoomWait(server.now())};
+  WithoutRoom& request = without_room_.try_emplace(session.id, first).first->second;
+  if (request.request != first.request) request = first;
+  request.held = request.wait.begin(server.output_memory.all_waiting(), server.now());
+  check_soon();
+  if (request.held) session.blocked = delayed_ = true;
+  return request.held;
+}
+
+void MemoryDriver::retry_for_room() {
+  server::Server& server = parts_.node.server();
+  for (auto next = without_room_.begin(); next != without_room_.end();) {
+    auto& [id, request] = *next;
+    server::Session* session = server.find(id);
+    if (session == nullptr || session->handled_requests != request.request) {
+      next = without_room_.erase(next);
+      continue;
+    }
+    if (request.held && request.wait.is_over(server.output_memory.all_waiting(), server.now())) {
+      session->blocked = request.held = false;
+      session->resume();
+    }
+    ++next;
+  }
+  if (!without_room_.empty()) check_soon();
 }
 
 void MemoryDriver::check_soon() {
@@ -138,6 +193,7 @@ void MemoryDriver::check_soon() {
     if (parts_.node.in_transaction()) return check_soon();
     measure();
     release();
+    retry_for_room();
   });
 }
 
@@ -154,12 +210,12 @@ void MemoryDriver::release() {
   for (const Held& held : std::exchange(held_, {})) {
     server::Session* session = server.find(held.client_id);
     if (session == nullptr || session->closing) continue;
-    if (must_wait(*session, false) &&
+    if (must_wait(*session, MemoryBudget::Growth::none) &&
         budget_.drops_reader(server.now() - session->last_interaction, session->input_bytes())) {
       close_reader(server, *session);
       continue;
     }
-    if (holds(*session, held.writes)) continue;
+    if (holds(*session, held.growth)) continue;
     session->blocked = false;
     session->resume();
   }
@@ -203,7 +259,7 @@ void MemoryDriver::log_measures(Instant now) {
       "Resident memory is {} MB of the {} MB that this process may use, so the node {}. Fragmentation takes {} MB, "
       "snapshot and AOF buffers {} MB, replication {} MB, unread replies {} MB and scripts {} MB. If this recurs, raise "
       "the memory limit or lower maxmemory.",
-      budget_.resident() >> 20, budget_.limit() >> 20, kMeasures[measure],
+      budget_.resident() >> 20, (measure == 3 ? budget_.hard_limit() : budget_.limit()) >> 20, kMeasures[measure],
       MemoryUse{facts.allocated_bytes, facts.active_bytes}.waste() >> 20, node.persistence().buffered_bytes() >> 20,
       node.replication().memory().beyond_backlog() >> 20, node.server().output_memory.all_waiting() >> 20,
       node.script_memory() >> 20);

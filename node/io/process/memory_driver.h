@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "common/net/timer.h"
 #include "node/engine/memory_guard.h"
+#include "node/eviction/room_wait.h"
 
 namespace holdfast::node {
 
@@ -29,25 +31,37 @@ class MemoryDriver final : public MemoryGuard {
   void tick();
 
   void measure() override;
-  bool holds(server::Session& session, bool writes) override;
+  bool holds(server::Session& session, MemoryBudget::Growth growth) override;
+  bool holds_for_room(server::Session& session) override;
+  bool has_room(size_t bytes, Use use, bool short_before) override;
 
  private:
   struct Held {
     uint64_t client_id;
-    bool writes;
+    MemoryBudget::Growth growth;
+  };
+
+  struct WithoutRoom {
+    uint64_t request;  // its number among the client's requests
+    RoomWait wait;
+    bool held = false;
   };
 
   uint64_t resident_after_purge(uint64_t planned);
-  bool must_wait(const server::Session& session, bool writes) const;
+  bool fits_request(uint64_t bytes, bool costly) const;
+  bool script_has_written() const;
+  bool must_wait(const server::Session& session, MemoryBudget::Growth growth) const;
   void check_soon();
   void release();
+  void retry_for_room();
   void log_measures(Instant now);
 
   const Parts parts_;
   net::Timer timer_;
   bool timer_set_ = false;
   std::vector<Held> held_;
-  uint64_t purged_to_ = 0;  // resident memory after the last purge of this tick
+  std::map<uint64_t, WithoutRoom> without_room_;  // by client ID
+  uint64_t purged_to_ = 0;                        // resident memory after the last purge of this tick
   Instant read_limit_at_{}, quiet_until_{};
   bool delayed_ = false;  // since the last tick
   size_t logged_measure_ = 0;

@@ -138,9 +138,10 @@ double read_integer(std::string_view bytes, bool is_signed, bool big_endian) {
 int pack_struct(Stack stack) {
   Format format(stack, stack.string_argument(1));
   std::string out;
+  lua::TextLimit limit(stack);
   int argument = 1;
   for (Format::Item item = format.next(0); item.letter != 0; item = format.next(out.size())) {
-    if (out.size() > lua::State::of(stack).most_memory()) stack.fail("the packed values are too long");
+    if (limit.is_exceeded(out.size())) stack.fail("the packed values are too long");
     out.append(item.padding, '\0');
     switch (item.letter) {
       case 'x':

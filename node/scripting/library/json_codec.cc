@@ -23,15 +23,14 @@ using lua::Type;
 class Encoder {
  public:
   Encoder(Stack stack, const Json::Options& options, int array_metatable)
-      : stack_(stack),
-        options_(options),
-        array_metatable_(array_metatable),
-        most_bytes_(lua::State::of(stack).most_memory()) {}
+      : stack_(stack), options_(options), array_metatable_(array_metatable), limit_(stack) {}
 
   // Encodes the value on top and leaves it there.
   void value(int depth) {
-    if (out_.size() > most_bytes_) stack_.fail("Cannot serialise, the text is too long");
-    switch (stack_.type(-1)) {
+    const Type type = stack_.type(-1);
+    if (limit_.is_exceeded(out_.size(), type == Type::string ? stack_.to_string(-1).size() : 0))
+      stack_.fail("Cannot serialise, the text is too long");
+    switch (type) {
       case Type::string:
         return string(stack_.to_string(-1));
       case Type::number:
@@ -183,7 +182,7 @@ class Encoder {
   Stack stack_;
   const Json::Options& options_;
   const int array_metatable_;
-  const size_t most_bytes_;
+  lua::TextLimit limit_;
   std::string out_;
 };
 

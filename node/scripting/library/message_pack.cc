@@ -30,12 +30,14 @@ Number big_endian(Number number) {
 
 class Packer {
  public:
-  explicit Packer(Stack stack) : stack_(stack), most_bytes_(lua::State::of(stack).most_memory()) {}
+  explicit Packer(Stack stack) : stack_(stack), limit_(stack) {}
 
   // Packs the value on top and leaves it there.
   void value(int depth) {
-    if (out_.size() > most_bytes_) stack_.fail("The packed values are too long.");
-    switch (stack_.type(-1)) {
+    const Type type = stack_.type(-1);
+    if (limit_.is_exceeded(out_.size(), type == Type::string ? stack_.to_string(-1).size() : 0))
+      stack_.fail("The packed values are too long.");
+    switch (type) {
       case Type::string:
         return string(stack_.to_string(-1));
       case Type::number:
@@ -141,7 +143,7 @@ class Packer {
   }
 
   Stack stack_;
-  const size_t most_bytes_;
+  lua::TextLimit limit_;
   std::string out_;
 };
 

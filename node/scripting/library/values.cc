@@ -166,7 +166,7 @@ class ValueWriter {
 
   // Writes the value on top and pops it.
   void value() {
-    if (reply_.buffer().size() > most_bytes_) stack_.fail("the reply is too long");
+    if (reply_.buffer().size() > most_bytes_ || !reply_.reserve(1)) stack_.fail("the reply is too long");
     switch (stack_.type(-1)) {
       case Type::string:
         reply_.bulk(stack_.to_string(-1));
@@ -213,7 +213,7 @@ class ValueWriter {
     if (const int length = plain_length(); length >= 0) return elements(length);
     if (field("err", Type::string)) {
       const std::string_view text = stack_.to_string(-1);
-      reply_.error(text.substr(0, text.find_last_not_of("\r\n") + 1));
+      if (reply_.reserve(text.size())) reply_.error(text.substr(0, text.find_last_not_of("\r\n") + 1));
     } else if (field("ok", Type::string)) {
       reply_.simple(without_line_breaks(stack_.to_string(-1)));
     } else if (field("double", Type::number)) {

@@ -81,7 +81,19 @@ void State::on_growth(GrowthCheck check) { growth_check = std::move(check); }
     lowest_bytes_ = heap;
     collects_early_ = true;
   }
-  return room != Room::none;
+  found_no_room_ = room == Room::none;
+  return !found_no_room_;
+}
+
+// The text is copied when it grows, and when it becomes a Lua string.
+bool TextLimit::check(size_t size, size_t more) {
+  State& state = State::of(stack_);
+  state.found_no_room_ = false;
+  if (size > state.most_memory_) return true;
+  unchecked_ = std::min(size + more + State::kLitter, state.most_memory_);
+  const size_t block = size + more + State::kLitter;
+  if (!state.may_grow(state.memory_bytes_ + block, block)) stack_.fail("not enough memory");
+  return false;
 }
 
 // What the script kept alive through the early collections is garbage now.
@@ -148,7 +160,10 @@ void* State::allocate(void* owner, void* block, size_t old_size, size_t new_size
   }
   if (new_size > old_size) {
     const size_t heap = self.memory_bytes_ + (new_size - old_size);
-    if (heap > self.most_memory_) return nullptr;
+    if (heap > self.most_memory_) {
+      self.found_no_room_ = false;
+      return nullptr;
+    }
     if (heap / kLitter != self.memory_bytes_ / kLitter && !self.may_grow(heap, new_size)) return nullptr;
   }
   void* result = std::realloc(block, new_size);

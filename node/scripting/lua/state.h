@@ -5,6 +5,7 @@
 // (see sandbox.h).
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <cstddef>
@@ -31,8 +32,7 @@ class State {
 
   // Returns the bytes allocated by the interpreter, including garbage that is not collected yet.
   size_t memory_bytes() const { return memory_bytes_; }
-  // Makes allocations beyond this limit fail with "not enough memory". C++ functions that build text outside of this
-  // memory must apply the same limit, because a small table can refer to the same value thousands of times.
+  // Makes allocations beyond this limit fail with "not enough memory".
   void limit_memory(size_t bytes);
   // Whenever an interpreter of this thread grows by a megabyte, it asks whether the process has room for `block` more bytes.
   // If room is scarce, it collects its garbage early. If there is none, the allocation fails.
@@ -40,6 +40,8 @@ class State {
   using GrowthCheck = std::function<Room(size_t heap, size_t block)>;
   static void on_growth(GrowthCheck check);
   size_t most_memory() const { return most_memory_; }
+  // Returns whether the last allocation that failed had no room in the process, although most_memory() allowed it.
+  bool found_no_room() const { return found_no_room_; }
   void collect_garbage() { lua_gc(state_, LUA_GCCOLLECT, 0); }
   // Returns whether a collection in small steps is under way, or would be worth it. Scripts alone collect their garbage
   // only as they need new memory, so that of a heavy one would stay until others have needed as much.
@@ -96,6 +98,8 @@ class State {
   void forget(int reference) { luaL_unref(state_, LUA_REGISTRYINDEX, reference); }
 
  private:
+  friend class TextLimit;
+
   struct ProtectedBody {
     void (*run)(void* body, Stack stack);
     void* body;
@@ -131,6 +135,7 @@ class State {
   size_t run_bytes_ = 0;      // allocated since the outermost protect() began, including what has been freed again
   size_t lowest_bytes_ = 0;   // at a growth check, since the last early collection
   bool collects_early_ = false;
+  bool found_no_room_ = false;
   bool marker_there_ = false;
   lua_State* state_;
   int run_body_, note_place_, marker_;  // keep()
@@ -142,6 +147,22 @@ class State {
   int depth_ = 0;                      // of nested protect() calls
   const char* stack_begin_ = nullptr;  // the thread's stack position in the outermost protect()
   State* outer_ = nullptr;             // the interpreter that runs on this thread until that ends
+};
+
+// Applies an interpreter's limits to text that a C++ function builds outside of its memory. A small table can refer to the
+// same value thousands of times.
+class TextLimit {
+ public:
+  explicit TextLimit(Stack stack)
+      : stack_(stack), unchecked_(std::min(State::kLitter, State::of(stack).most_memory())) {}
+  // Returns whether the text has exceeded most_memory(). Raises an error if the process has no room for `more` bytes.
+  bool is_exceeded(size_t size, size_t more = 0) { return size + more > unchecked_ && check(size, more); }
+
+ private:
+  bool check(size_t size, size_t more);
+
+  Stack stack_;
+  size_t unchecked_;
 };
 
 }  // namespace holdfast::node::lua

@@ -159,7 +159,7 @@ int replace(Stack stack) {
                 "string/function/table expected");
   const bool anchored = pattern.starts_with('^');
   PatternMatcher matcher(stack, text, pattern.data() + (anchored ? 1 : 0));
-  const size_t most_bytes = State::of(stack).most_memory();
+  TextLimit limit(stack);
   std::string out;
   int32_t count = 0;
   const char* at = matcher.begin();
@@ -168,7 +168,7 @@ int replace(Stack stack) {
     if (end != nullptr) {
       ++count;
       append_replacement(stack, matcher, at, end, out);
-      if (out.size() > most_bytes) stack.fail("not enough memory");
+      if (limit.is_exceeded(out.size())) stack.fail("not enough memory");
     }
     if (end != nullptr && end > at) {
       at = end;

@@ -19,6 +19,7 @@
 #include "common/log/log.h"
 #include "common/net/socket.h"
 #include "common/net/timer.h"
+#include "common/process/memory_limit.h"
 #include "common/process/process.h"
 #include "common/process/system_check.h"
 #include "common/server/acl_file.h"
@@ -170,6 +171,9 @@ int start(const config::CommandLine& line, std::span<const std::string> argument
   ProxyOptions options;
   config::Registry registry;
   add_proxy_rows(registry, options);
+  // In a small container, the default would let one large reply get the proxy killed.
+  constexpr uint64_t kLeastMemory = 1 << 20;
+  options.max_memory = std::clamp(process::memory_limit(fs).bytes / 2, kLeastMemory, options.max_memory);
   const auto sources = config::read_sources(line, current_directory(), {.program = "proxy"}, registry, fs);
   if (!sources) return invocation.give_up({sources.error().text, config::kMistake});
   config::LoadReport report = load_proxy(*sources, registry, options, fs);

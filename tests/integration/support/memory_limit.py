@@ -7,21 +7,30 @@ import re
 from harness import Process, Workspace
 
 
-def limited(space: Workspace, megabytes: int) -> list:
+def limited(space: Workspace, megabytes: int, soft: bool = False) -> list:
     """Sets a limit that nothing enforces, in imitated files of cgroup v1 and v2. Returns a prefix that runs a command under it."""
     groups = space.subfolder("cgroup")
     (groups / "memory").mkdir(exist_ok=True)
-    for name in ("memory.max", "memory/memory.limit_in_bytes"):
+    for name in ("memory.high", "memory/memory.high") if soft else ("memory.max", "memory/memory.limit_in_bytes"):
         (groups / "new").write_text(f"{megabytes << 20}\n")
         (groups / "new").replace(groups / name)
     return ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /sys/fs/cgroup && exec "$@"', groups]
 
 
+def _memory_status(process: Process) -> dict[str, int]:
+    lines = pathlib.Path(f"/proc/{process.pid}/status").read_text().splitlines()
+    return {line.split(":")[0]: int(line.split()[1]) << 10 for line in lines if line.endswith("kB")}
+
+
+def resident(process: Process) -> int:
+    """Returns the resident memory in bytes, without mapped files."""
+    return _memory_status(process)["RssAnon"]
+
+
 def peak_resident(process: Process) -> int:
     """Returns the highest resident memory so far in bytes, without mapped files."""
-    lines = pathlib.Path(f"/proc/{process.pid}/status").read_text().splitlines()
-    kilobytes = {line.split(":")[0]: int(line.split()[1]) for line in lines if line.endswith("kB")}
-    return (kilobytes["VmHWM"] - kilobytes["RssFile"]) << 10
+    status = _memory_status(process)
+    return status["VmHWM"] - status["RssFile"]
 
 
 def own_memory_group() -> pathlib.Path | None:

@@ -11,7 +11,7 @@ import urllib.request
 from harness import HOLDFAST, SLOW, Server, free_port, patience, poll
 
 
-def start_proxy(space, group, conf="", name="proxy", port=None, password=None, wait=True, program=None, **popen):
+def start_proxy(space, group, conf="", name="proxy", port=None, password=None, wait=True, program=None, prefix=(), **popen):
     """`group` needs a `name` and `sentinels`. `password` is the one that the returned server's clients log in with."""
     port, http_port, folder = port or free_port(), free_port(), space.subfolder(name)
     lines = f"port 0\ntls-port {port}\n{space.certificates.conf()}" if space.certificates else f"port {port}\n"
@@ -21,7 +21,7 @@ def start_proxy(space, group, conf="", name="proxy", port=None, password=None, w
         lines += f"proxy-trunks {trunks}\n"
     path = folder / f"{name}.conf"
     path.write_text(lines + conf)
-    proxy = Server(name, [program or space.binary("sentinel", HOLDFAST), path, "--proxy"], folder, port, password, **popen)
+    proxy = Server(name, [*prefix, program or space.binary("sentinel", HOLDFAST), path, "--proxy"], folder, port, password, **popen)
     proxy.http_port, proxy.certificates = http_port, space.certificates
     space.processes.append(proxy)
     proxy.wait_log("Ready to accept connections")

@@ -184,7 +184,7 @@ class Site:
         self.nodes[index] = self.space.node(f"{self}{index}", conf + self.conf, *options, port=self.ports[index], **arguments)
         return self.nodes[index]
 
-    def start(self, **arguments: object) -> "Site":
+    def start(self, proxy_prefix: tuple | list = (), **arguments: object) -> "Site":
         for index in range(len(self.ports)):
             self.start_node(index, **arguments)
         if self.sentinel_ports:
@@ -192,7 +192,8 @@ class Site:
             conf += f"sentinel down-after-milliseconds {self} {self.down_after_ms}\nsentinel fast-down {self} yes\n"
             self.sentinels = [self.space.sentinel(f"{self}{index}-sentinel", conf, port=port)
                               for index, port in enumerate(self.sentinel_ports)]
-            self.proxy = start_proxy(self.space, self, "proxy-hold-time 120000\n", f"{self}-proxy", self.proxy_port, wait=False)
+            self.proxy = start_proxy(self.space, self, "proxy-hold-time 120000\n", f"{self}-proxy", self.proxy_port, wait=False,
+                                     prefix=proxy_prefix)
         return self
 
     def kill(self, lose_files: bool = False) -> None:

@@ -1,6 +1,8 @@
 #include "common/process/cpu_limit.h"
 
 #include <gtest/gtest.h>
+#include <sched.h>
+#include <unistd.h>
 
 #include "tests/support/faulty_file_system.h"
 
@@ -30,8 +32,12 @@ TEST(CpuLimit, ReadsControlGroupsOfVersion1) {
   EXPECT_EQ(usable_cpus(fs, 16), 6U);
 }
 
-TEST(CpuLimit, CountsTheCpusOfAList) {
-  EXPECT_EQ(allowed_cpus("0-10:2,15"), 7U);
+TEST(CpuLimit, CountsOnlyTheCpusOfAListThatTheProcessCanUse) {
+  const unsigned before = allowed_cpus("");
+  EXPECT_EQ(allowed_cpus(std::to_string(::sched_getcpu())), 1U);
+  EXPECT_GE(allowed_cpus("0-1023"), before);
+  EXPECT_LE(allowed_cpus("0-1023"), ::sysconf(_SC_NPROCESSORS_CONF));
+  EXPECT_EQ(allowed_cpus(""), before);
   EXPECT_EQ(allowed_cpus("no list"), allowed_cpus(""));
 }
 

@@ -60,6 +60,15 @@ TEST_F(MemoryLimitTest, TheLowerOfMemoryHighAndMemoryMaxApplies) {
   EXPECT_EQ(limit(), "100 of the group");
 }
 
+TEST_F(MemoryLimitTest, MemoryHighIsNoHardLimit) {
+  fs.put("/proc/self/cgroup", "0::/a.slice/node.service\n");
+  put("a.slice/node.service/memory.high", 200);
+  EXPECT_EQ(memory_limit(fs).hard_bytes, 1024 * kMegabyte);
+  put("a.slice/memory.max", 300);
+  EXPECT_EQ(memory_limit(fs).hard_bytes, 300 * kMegabyte);
+  EXPECT_EQ(limit(), "200 of the group");
+}
+
 TEST_F(MemoryLimitTest, AServiceIsBoundByTheLowestLimitAboveIt) {
   fs.put("/proc/self/cgroup", "0::/a.slice/b:c.slice/node.service\n");
   fs.put("/sys/fs/cgroup/a.slice/b:c.slice/node.service/memory.max", "max\n");

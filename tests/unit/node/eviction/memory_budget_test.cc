@@ -9,7 +9,7 @@ constexpr uint64_t kMb = 1 << 20;
 
 class MemoryBudgetTest : public testing::Test {
  protected:
-  MemoryBudgetTest() { budget.configure(1000 * kMb, 750 * kMb); }
+  MemoryBudgetTest() { budget.configure(1000 * kMb, 1000 * kMb, 750 * kMb); }
 
   void measure(uint64_t resident, bool recovering = true, uint64_t output = 0) {
     budget.measured({.resident = resident * kMb, .output = output * kMb, .recovering = recovering}, now);
@@ -56,20 +56,19 @@ TEST_F(MemoryBudgetTest, KeepsRequestedRoomUntilItIsTakenOrNoLongerWanted) {
 
 TEST_F(MemoryBudgetTest, IsOffUnlessMaxmemoryIsBelowTheLimit) {
   for (const uint64_t max_memory : {0, 1000, 2000}) {
-    budget.configure(1000 * kMb, max_memory * kMb);
+    budget.configure(1000 * kMb, 1000 * kMb, max_memory * kMb);
     EXPECT_EQ(budget.pressure_at(5000 * kMb), MemoryPressure::none);
-    EXPECT_TRUE(budget.fits_script(5000 * kMb, false, 5000 * kMb));
     EXPECT_EQ(budget.eviction_limit(), max_memory * kMb);
   }
 }
 
 TEST_F(MemoryBudgetTest, ThresholdsLieAboveMaxmemory) {
-  budget.configure(1000 * kMb, 100 * kMb);
+  budget.configure(1000 * kMb, 1000 * kMb, 100 * kMb);
   EXPECT_EQ(budget.pressure_at(839 * kMb), MemoryPressure::none);
   EXPECT_EQ(budget.pressure_at(840 * kMb), MemoryPressure::moderate);
   EXPECT_EQ(budget.pressure_at(880 * kMb), MemoryPressure::high);
   EXPECT_EQ(budget.pressure_at(930 * kMb), MemoryPressure::critical);
-  budget.configure(1000 * kMb, 950 * kMb);
+  budget.configure(1000 * kMb, 1000 * kMb, 950 * kMb);
   EXPECT_EQ(budget.pressure_at(960 * kMb), MemoryPressure::none);
   EXPECT_EQ(budget.pressure_at(990 * kMb), MemoryPressure::critical);
 }
@@ -143,11 +142,69 @@ TEST_F(MemoryBudgetTest, ClientsAndSnapshotsAreGivenUpLast) {
   EXPECT_FALSE(budget.cancels_snapshot(kMb, false));
 }
 
-TEST_F(MemoryBudgetTest, SmallScriptsAlwaysFit) {
-  EXPECT_TRUE(budget.fits_script(100 * kMb, false, 935 * kMb));
-  EXPECT_FALSE(budget.fits_script(100 * kMb, false, 945 * kMb));
-  EXPECT_TRUE(budget.fits_script(4 * kMb, false, 999 * kMb));
-  EXPECT_TRUE(budget.fits_script(100 * kMb, true, 985 * kMb));
+TEST_F(MemoryBudgetTest, OneRequestIsLimitedWithAndWithoutMaxmemory) {
+  for (const uint64_t max_memory : {750, 0, 2000}) {
+    budget.configure(1000 * kMb, 1000 * kMb, max_memory * kMb);
+    EXPECT_TRUE(budget.fits_request(935 * kMb, false));
+    EXPECT_FALSE(budget.fits_request(945 * kMb, false));
+    EXPECT_TRUE(budget.fits_request(985 * kMb, true));
+    EXPECT_FALSE(budget.fits_request(995 * kMb, true));
+    EXPECT_TRUE(budget.fits_value(925 * kMb));
+    EXPECT_FALSE(budget.fits_value(935 * kMb));
+  }
+}
+
+TEST_F(MemoryBudgetTest, ASoftLimitEvictsButFailsNothing) {
+  budget.configure(1000 * kMb, 4000 * kMb, 750 * kMb);
+  EXPECT_EQ(limit_after(900, false), 690U);
+  for (int i = 0; i < 3; ++i, now += MemoryBudget::kPatience) measure(2000, true, 500);
+  EXPECT_EQ(budget.pressure(), MemoryPressure::high);
+  EXPECT_FALSE(budget.refuses_writes());
+  EXPECT_FALSE(budget.output_limit());
+  EXPECT_FALSE(budget.delays_reader(100 * kMb, 0));
+  EXPECT_FALSE(budget.cancels_snapshot(500 * kMb, true));
+  EXPECT_TRUE(budget.fits_request(3700 * kMb, false));
+  EXPECT_TRUE(budget.fits_value(3700 * kMb));
+  measure(3800, false);
+  EXPECT_TRUE(budget.refuses_writes());
+}
+
+TEST_F(MemoryBudgetTest, TheHardLimitAppliesIfMaxmemoryIsAboveTheSoftOne) {
+  budget.configure(500 * kMb, 1000 * kMb, 750 * kMb);
+  EXPECT_EQ(budget.pressure_at(839 * kMb), MemoryPressure::none);
+  EXPECT_EQ(budget.pressure_at(930 * kMb), MemoryPressure::critical);
+}
+
+TEST_F(MemoryBudgetTest, RefusesImmediatelyIfNothingWillFreeMemory) {
+  measure(935, false);
+  EXPECT_TRUE(budget.refuses_writes());
+  EXPECT_FALSE(budget.delays_writes());
+  EXPECT_FALSE(budget.delays_stream());
+}
+
+TEST_F(MemoryBudgetTest, ABriefReliefDoesNotStartANewWait) {
+  EXPECT_EQ(delay_ms_at(935), 2000);
+  for (int i = 0; i < 50; ++i, now += Millis(100)) {
+    measure(929);
+    EXPECT_EQ(delay_ms_at(935), 0);
+    EXPECT_TRUE(budget.refuses_writes());
+  }
+  measure(900);
+  now += MemoryBudget::kPatience;
+  EXPECT_EQ(delay_ms_at(935), 2000);
+}
+
+TEST_F(MemoryBudgetTest, HoldsOnlyWhatMakesTheNodeGrow) {
+  using enum MemoryBudget::Growth;
+  measure(935);
+  EXPECT_TRUE(budget.delays(certain, 0));
+  EXPECT_FALSE(budget.delays(unknown, 100 * kMb));
+  EXPECT_FALSE(budget.delays(by_snapshot, 100 * kMb));
+  measure(965);
+  EXPECT_TRUE(budget.delays(unknown, 0));
+  EXPECT_FALSE(budget.delays(by_snapshot, kMb));
+  EXPECT_TRUE(budget.delays(by_snapshot, 100 * kMb));
+  EXPECT_FALSE(budget.delays(none, 100 * kMb));
 }
 
 }  // namespace
