@@ -21,13 +21,14 @@ constexpr std::array<std::pair<std::string_view, std::optional<RunId> Identity::
      {"node", &Identity::node},
      {"claim", &Identity::restore_claim},
      {"named", &Identity::named}}};
-constexpr std::array<std::pair<std::string_view, bool Identity::*>, 6> kIdentityFlags{
+constexpr std::array<std::pair<std::string_view, bool Identity::*>, 7> kIdentityFlags{
     {{"joined", &Identity::joined},
      {"inherits", &Identity::inherits},
      {"cache", &Identity::cache},
      {"catching-up", &Identity::catching_up},
      {"holding", &Identity::holding},
-     {"unpromotable", &Identity::unpromotable}}};
+     {"unpromotable", &Identity::unpromotable},
+     {"merges-2", &Identity::merges_version_2}}};
 
 template <class T>
 bool assign_parsed(T& field, std::optional<T> value) {

@@ -41,10 +41,11 @@ struct Identity {
   std::optional<RunId> restore_claim;
   // A replica was told to give up data for this branch, and passes that on to its own replicas.
   std::optional<RunId> named;
-  bool catching_up = false;   // the node copies another member's data in order to become the primary
-  bool holding = false;       // the replica keeps its data from its source
-  std::string site{};         // site-name
-  bool unpromotable = false;  // replica-priority is 0; reported only in a replica's handshake
+  bool catching_up = false;       // the node copies another member's data in order to become the primary
+  bool holding = false;           // the replica keeps its data from its source
+  std::string site{};             // site-name
+  bool unpromotable = false;      // replica-priority is 0; reported only in a replica's handshake
+  bool merges_version_2 = false;  // it can read such site metadata; reported only in the handshake of a site's replica
 
   bool operator==(const Identity&) const = default;
   // Returns whether the node has entries, but none of these. Returns false if `known` is empty.

@@ -1,6 +1,6 @@
 // How a handler describes its write to the other sites, through Call::cells. See docs/internals/sites.md.
 //
-// A handler names a key's cells once it is certain to write them, just before it changes that key or inside the callback
+// A handler names a key's cells once it is certain to write them, and before it changes them, which may be inside the callback
 // of edit_object(). Only the key that was named last counts: any other key that changes is rewritten whole, as a clear
 // and puts. Keys belong to the selected database.
 //

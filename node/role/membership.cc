@@ -395,6 +395,7 @@ Identity Membership::identity() {
 Identity Membership::introduce() {
   Identity own = identity();
   introduced_site_ = own.site;
+  own.merges_version_2 = !own.site.empty();
   own.unpromotable = introduced_as_unpromotable_ = env_.config.priority == 0;
   return own;
 }

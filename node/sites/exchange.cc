@@ -18,22 +18,41 @@ bool is_far_ahead(HybridTime clock, WallTime now, const SiteOptions& options) {
 
 }  // namespace
 
-Exchange::Exchange(SiteContext& site, std::string_view peer, ConnectionId output, LagMeter& lag)
-    : site_(site), peer_(peer), output_(output), lag_(lag), started_(site.env.now()), batch_round_(site.state.round) {
+Exchange::Exchange(SiteContext& site, std::string_view peer, const ConnectionPair& pair, LagMeter& lag)
+    : site_(site),
+      peer_(peer),
+      output_(pair.output),
+      peer_writer_(pair.rank.term.writer),
+      version_(pair.version),
+      lag_(lag),
+      started_(site.env.now()),
+      batch_round_(site.state.round) {
   site_.edits.outboxes.push_back(&outbox_);
+  site_.mesh.link_opened(peer_writer_);
+  site_.edits.outage = 0;  // This peer will get what has been written so far, and must then get its removal too.
 }
 
-Exchange::~Exchange() { std::erase(site_.edits.outboxes, &outbox_); }
+Exchange::~Exchange() {
+  std::erase(site_.edits.outboxes, &outbox_);
+  site_.mesh.link_closed(peer_writer_);
+}
+
+void Exchange::resend() {
+  outbox_.restart();
+  batch_round_ = site_.state.round;
+  reports_version_ = 0;
+}
+
+bool Exchange::is_working() const {
+  return version_ >= 2 && caught_up_ && site_.env.now() - received_at_ < Mesh::kLongestSilence;
+}
 
 bool Exchange::send() {
   const SiteState& state = site_.state;
   const Instant now = site_.env.now();
+  if (version_ < 2 && state.needs_version_2()) return false;  // The machine closes such a site link.
   // While rounds continue through a third site, the outbox of a slow site link would collect names without bound.
-  if (batch_round_ <= state.horizon()) {
-    outbox_.restart();
-    batch_round_ = state.round;
-    reports_version_ = 0;
-  }
+  if (batch_round_ <= state.horizon()) resend();
   // During a catch-up, relayed and evicted keys would take more memory in each outbox than in the metadata.
   if (outbox_.within_batch() || !site_.env.has_room(output_))
     outbox_.limit(std::max(site_.options.metadata_limit / 2, site_.options.packet_bytes));
@@ -44,11 +63,7 @@ bool Exchange::send() {
   if (!site_.env.has_room(output_)) return false;
 
   if (!outbox_.within_batch()) {
-    outbox_.begin_batch();
-    publications_.begin_batch();
-    batch_round_ = state.round;
-    reports_version_ = site_.rounds.reports_version();
-    if (has_new_reports) batch_reports_ = site_.rounds.published_reports();
+    begin_batch(has_new_reports);
     if (wants_probe) lag_.probe_begun(now);
     batch_is_probe_ |= wants_probe;
   }
@@ -63,6 +78,7 @@ bool Exchange::send() {
   if (packet.ends_batch) packet.reports = std::exchange(batch_reports_, {});
   if (sent_term_ends_ != state.term_ends) packet.term_ends = sent_term_ends_ = state.term_ends;
   packet.is_probe = packet.ends_batch && std::exchange(batch_is_probe_, false);
+  if (version_ >= 2) packet.routing = routing(packet);
   note_progress(packet);
   if (carries_changes(packet)) latest_sent_ = std::max(latest_sent_, packet.clock);
   site_.send(output_, std::move(packet));
@@ -71,9 +87,31 @@ bool Exchange::send() {
   return has_unsent() && site_.env.has_room(output_);
 }
 
+void Exchange::begin_batch(bool has_new_reports) {
+  outbox_.begin_batch();
+  publications_.begin_batch();
+  batch_round_ = site_.state.round;
+  batch_written_ = site_.edits.last_written;
+  reports_version_ = site_.rounds.reports_version();
+  if (!has_new_reports) return;
+  batch_reports_ = site_.rounds.published_reports();
+  // A report vouches for its site's writes, so it is relayed only together with them.
+  if (!site_.edits.relays)
+    std::erase_if(batch_reports_, [&](const auto& each) { return each.first != site_.state.name; });
+}
+
+Routing Exchange::routing(const Packet& packet) const {
+  Routing routing{site_.mesh.is_steady(), site_.state.version_2_until, packet.ends_batch ? batch_written_ : 0};
+  if (!site_.edits.relays && !packet.keys.empty()) routing.after = site_.mesh.merged();
+  return routing;
+}
+
 Result<Exchange::Reception> Exchange::receive(const Packet& packet) {
   if (const auto checked = check(packet); !checked) return std::unexpected(checked.error());
   site_.rounds.heard_from(peer_);
+  received_at_ = site_.env.now();
+  awaited_.clear();
+  peer_mesh_is_steady_ = packet.routing && packet.routing->mesh_is_steady;
   site_.clock.confirm(to_wall(packet.clock));
   Reception reception = merge_if_possible(packet);
   if (is_far_ahead(site_.state.clock.latest(), site_.env.wall_now(), site_.options)) {
@@ -107,6 +145,18 @@ Result<> Exchange::check(const Packet& packet) const {
   return {};
 }
 
+// The wait has a limit, because two site links that have fallen behind can each hold what the other is waiting for.
+bool Exchange::waits_for_earlier_writes(const Packet& packet) {
+  if (!packet.routing || packet.routing->after.empty()) return false;
+  if (!site_.mesh.awaits(packet.routing->after)) {
+    out_of_order_since_.reset();
+    return false;
+  }
+  if (!out_of_order_since_) out_of_order_since_ = site_.env.now();
+  if (site_.env.now() - *out_of_order_since_ < Mesh::kLongestWait) awaited_ = packet.routing->after;
+  return !awaited_.empty();
+}
+
 Exchange::Reception Exchange::merge_if_possible(const Packet& packet) {
   const bool overtaken = packet.round < site_.state.round - 1;
   if (overtaken) return {};
@@ -118,6 +168,7 @@ Exchange::Reception Exchange::merge_if_possible(const Packet& packet) {
             "the peer's clock is ahead by more than site-max-clock-skew, so its writes are delayed; synchronize the "
             "clocks"};
   }
+  if (waits_for_earlier_writes(packet)) return {false};
   if (!site_.env.begin_merge()) {
     return {false, "this node cannot write, so the peer's writes are delayed; check its memory, disk and replicas"};
   }
@@ -132,12 +183,18 @@ void Exchange::merge(const Packet& packet) {
   // A clear removes the cells without metadata, so this site must first drop whatever the sender has dropped.
   site_.rounds.learn_round(packet.highest_round);
   site_.rounds.learn_term_ends(packet.term_ends);
+  if (const Round until = packet.routing ? packet.routing->version_2_until : 0;
+      until > std::max(site_.state.version_2_until, site_.state.highest_round)) {
+    site_.state.version_2_until = until;
+    site_.record.state_changed();
+  }
   const WallTime wall = site_.clock.now();
   Decoder keys(packet.keys);
   for (KeyChange change; read_key_change(keys, site_.store.databases(), change);) {
     KeyEditor(site_.edits, change.key, wall).merge(change, &outbox_);
   }
   caught_up_ |= packet.ends_batch;
+  if (packet.ends_batch && packet.routing) site_.mesh.batch_merged(peer_writer_, packet.routing->written);
   for (const auto& [site, report] : packet.reports) {
     if (site != site_.state.name) site_.rounds.learn(site, report);
   }

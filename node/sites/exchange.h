@@ -1,9 +1,12 @@
 // Sends and merges the packets of one site link, once both primaries have agreed to link.
 #pragma once
 
+#include <optional>
 #include <string_view>
+#include <vector>
 
 #include "node/sites/lag_meter.h"
+#include "node/sites/pairing.h"
 #include "node/sites/publication_queue.h"
 #include "node/sites/site_context.h"
 
@@ -17,7 +20,7 @@ class Exchange {
   };
 
   // The peer's name and the meter must outlive the exchange.
-  Exchange(SiteContext& site, std::string_view peer, ConnectionId output, LagMeter& lag);
+  Exchange(SiteContext& site, std::string_view peer, const ConnectionPair& pair, LagMeter& lag);
   ~Exchange();
   Exchange(const Exchange&) = delete;
   Exchange& operator=(const Exchange&) = delete;
@@ -29,12 +32,22 @@ class Exchange {
 
   PublicationQueue& publications() { return publications_; }
   const PublicationQueue& publications() const { return publications_; }
+  // Makes the next batch a scan of all metadata, with all reports.
+  void resend();
+
+  // Returns whether the peer's writes are arriving as it makes them, and it can tell whether its mesh is steady.
+  bool is_working() const;
+  bool can_continue() const { return !awaited_.empty() && !site_.mesh.awaits(awaited_); }
+  bool peer_mesh_is_steady() const { return peer_mesh_is_steady_; }
   bool caught_up() const { return caught_up_; }
   bool has_unsent() const { return !outbox_.empty() || !publications_.empty(); }
   size_t outbox_bytes() const { return outbox_.memory(); }
 
  private:
+  void begin_batch(bool has_new_reports);
+  Routing routing(const Packet& packet) const;
   Result<> check(const Packet& packet) const;
+  bool waits_for_earlier_writes(const Packet& packet);
   Reception merge_if_possible(const Packet& packet);
   void merge(const Packet& packet);
   void note_progress(const Packet& packet);
@@ -42,6 +55,8 @@ class Exchange {
   SiteContext& site_;
   const std::string_view peer_;
   const ConnectionId output_;
+  const WriterId peer_writer_;
+  const uint64_t version_;
   LagMeter& lag_;
   const Instant started_;
   Outbox outbox_;
@@ -55,6 +70,11 @@ class Exchange {
   HybridTime latest_sent_ = 0;  // the highest clock in a packet other than a heartbeat
   bool owes_acknowledgement_ = false;
   bool caught_up_ = false;
+  HybridTime batch_written_ = 0;  // this writer's last write before the batch
+  Instant received_at_;
+  std::optional<Instant> out_of_order_since_;
+  std::vector<Written> awaited_;  // by the packet that was not taken
+  bool peer_mesh_is_steady_ = false;
 };
 
 }  // namespace holdfast::node::sites

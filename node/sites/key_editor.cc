@@ -9,254 +9,264 @@ namespace holdfast::node::sites {
 
 namespace {
 
-// Both inputs and the result are ordered by their IDs.
-std::vector<Tally> merged_tallies(std::span<const Tally> own, std::span<const Tally> theirs) {
-  std::vector<Tally> merged;
-  merged.reserve(std::max(own.size(), theirs.size()));
-  auto next = own.begin();
-  for (Tally tally : theirs) {
-    while (next != own.end() && next->id() < tally.id()) merged.push_back(*next++);
-    if (next != own.end() && next->id() == tally.id()) {
-      if (next->made.count >= tally.made.count) tally.made = next->made;
-      if (next->cancelled.count >= tally.cancelled.count) tally.cancelled = next->cancelled;
-      ++next;
-    }
-    merged.push_back(tally);
-  }
-  merged.insert(merged.end(), next, own.end());
-  return merged;
+// After a clear that changes more cells, it takes less memory to send all cells than to list them in each outbox.
+constexpr size_t kMostListedCells = 4096;
+
+// No later clear changes such a cell.
+bool is_spent(const CellMetadata& metadata) {
+  return !metadata.put && !metadata.has_increments() &&
+         std::ranges::count(metadata.ended, Fate::evicted, &Put::fate) == 0;
+}
+
+// A string is always sent with its clear, and a new list does not reuse the positions of the old one.
+bool must_travel_with_clear(Cell cell, const CellMetadata& metadata) {
+  return metadata.has_puts() && cell.type != CellType::string && cell.type != CellType::list;
 }
 
 }  // namespace
 
 KeyEditor::KeyEditor(EditContext& context, Key key, WallTime wall)
     : context_(context), key_(key), store_(context.store.open(key)), wall_(wall), horizon_(context.state.horizon()) {
-  if (const std::string_view bytes = store_.header(); bytes.empty()) {
+  const std::string_view bytes = store_.header();
+  is_new_ = bytes.empty();
+  if (is_new_) {
     header_.expiry = store_.expiry();
+    if (context_.outage != 0 && !store_.type()) header_.string.outage = context_.outage;
   } else {
-    header_ = load_header(bytes, horizon_);
+    load_header(bytes, horizon_, header_);
+    if (header_.string.outage != context_.outage) header_.string.outage = 0;
   }
 }
 
 KeyEditor::~KeyEditor() {
+  if (echoes_header_) {
+    for (Outbox* outbox : context_.outboxes) outbox->add(key_, {});
+  }
   if (!changed_) return;
+  ++context_.saves;
   context_.scratch.clear();
   put_header(context_.scratch, header_);
   store_.set_header(context_.scratch);
   context_.record.add_header(key_, context_.scratch);
-  parts_.all_cells |= parts_.whole && !context_.clears.contains(key_);
+  if (source_ != nullptr && !context_.relays) return;
   for (Outbox* outbox : context_.outboxes) {
     if (outbox != source_) outbox->add(key_, parts_);
   }
 }
 
+void KeyEditor::opened_late(bool key_existed) {
+  if (is_new_) header_.string.outage = key_existed ? 0 : context_.outage;
+}
+
+HybridTime KeyEditor::issue_time() { return context_.last_written = context_.state.clock.issue(wall_); }
+
 const Stamp& KeyEditor::stamp() {
-  if (!stamp_) stamp_ = Stamp{context_.state.clock.issue(wall_), context_.writer, context_.state.round};
+  if (!stamp_) stamp_ = Stamp{issue_time(), context_.writer, context_.state.round};
   return *stamp_;
 }
 
 CellMetadata KeyEditor::load(Cell cell) {
-  return cell.type == CellType::string ? header_.string
-                                       : load_metadata(store_.cell_metadata(cell), cell.type, horizon_);
+  if (cell.type == CellType::string) return header_.string;
+  const std::string_view bytes = store_.cell_metadata(cell);
+  return bytes.empty() ? CellMetadata() : load_metadata(bytes, cell.type, horizon_);
+}
+
+CellMetadata KeyEditor::load_to_change(Cell cell) {
+  CellMetadata metadata = load(cell);
+  if (cell.type == CellType::string || metadata.outage == context_.outage) return metadata;
+  const bool is_new = context_.outage != 0 && metadata.empty() && (cleared_ || !store_.value(cell));
+  metadata.outage = is_new ? context_.outage : 0;
+  return metadata;
+}
+
+void KeyEditor::note_string_change() {
+  changed_ = parts_.string = true;
+  header_.types_written |= bit_of(CellType::string);
 }
 
 void KeyEditor::save(Cell cell, CellMetadata metadata) {
-  changed_ = true;
-  header_.types_written |= bit_of(cell.type);
   if (cell.type == CellType::string) {
     header_.string = std::move(metadata);
-    parts_.string = true;
-    return;
+    return note_string_change();
   }
+  changed_ = true;
+  header_.types_written |= bit_of(cell.type);
+  ++context_.saves;
   context_.scratch.clear();
   if (!metadata.empty()) put_metadata(context_.scratch, metadata);
   store_.set_cell_metadata(cell, context_.scratch);
   context_.record.add_cell(key_, cell, context_.scratch);
   context_.clears.changed(key_, cell);
+  parts_.all_cells |= parts_.whole && parts_.cells.size() >= kMostListedCells;
   if (!parts_.all_cells) parts_.cells.add(cell);
 }
 
-template <class Change>
-void KeyEditor::apply_clear(const Clear& clear, const Change& change) {
-  header_.clear = clear;
-  changed_ = parts_.whole = true;
-  std::optional<ClearIndex::Cells> indexed = context_.clears.take(key_);
-  parts_.all_cells |= !indexed;
-  ClearIndex::Cells left{indexed ? indexed->spent : 0};
-  const auto visit = [&](Cell cell) {
-    const CellMetadata before = load(cell);
-    if (before.empty()) return;
-    CellMetadata after = before;
-    change(cell, after);
-    if (cell != kStringCell && !after.empty()) {
-      if (after.put || after.has_increments()) {
-        left.others.add(cell);
-      } else if (!indexed) {
-        ++left.spent;
-      }
-    }
-    if (after != before) save(cell, std::move(after));
-  };
-  visit(kStringCell);
-  const CellList cells = indexed ? std::move(indexed->others) : store_.cells_with_metadata();
-  for (size_t i = 0; i < cells.size(); ++i) visit(store_.read_ahead(cells, i));
-  context_.clears.add(key_, left);
-  header_.types_written = 0;
+void KeyEditor::add_put(CellMetadata& metadata, bool removes) {
+  if (!has_version_2()) {
+    metadata.drop_below(stamp());
+    metadata.floor = stamp();
+  }
+  metadata.add_put({.stamp = stamp(), .removes = removes && has_version_2()});
+  metadata.cancel_increments();
 }
 
-void KeyEditor::put(Cell cell) {
-  CellMetadata metadata = load(cell);
-  metadata.put = stamp();
-  metadata.cancel_increments();
+void KeyEditor::write(Cell cell, bool removes) {
+  if (cell.type == CellType::string) {
+    add_put(header_.string, removes);
+    return note_string_change();
+  }
+  // Only a push creates a list's element, so there is no need to look it up.
+  CellMetadata metadata = cell.type == CellType::list ? load(cell) : load_to_change(cell);
+  if (metadata.outage != context_.outage) metadata.outage = 0;
+  add_put(metadata, removes);
   save(cell, std::move(metadata));
 }
 
 std::string KeyEditor::push(ListEnd end) {
   std::string position = pushed_position(end, context_.state.clock.issue(wall_), context_.writer);
-  put({CellType::list, position});
+  CellMetadata metadata{.outage = context_.outage};
+  add_put(metadata, false);
+  save({CellType::list, position}, std::move(metadata));
   return position;
 }
 
 std::string KeyEditor::add(Cell cell, Amount amount) {
   HOLDFAST_ASSERT(can_be_incremented(cell.type) && std::isfinite(amount.real));
-  CellMetadata metadata = load(cell);
+  CellMetadata metadata = load_to_change(cell);
   if (!metadata.has_increments()) metadata.base = store_.value(cell);
   Tally& tally = metadata.tally(context_.state.round, context_.writer);
-  // Subtracting a cancelled sum would round the new one. One more cancelled increment brings it to exactly zero.
-  if (!tally.counts() && tally.made.sum.real != 0) {
-    tally.made.add({.real = -tally.made.sum.real});
-    tally.cancelled = tally.made;
+  // A tally begins again from zero if subtracting its cancelled sum would round the new one, and if peers may still have
+  // an earlier one that was pruned here.
+  if (!tally.counts() && (tally.made.sum.real != 0 || !context_.state.received.empty())) {
+    tally.made = tally.cancelled = {issue_time()};
   }
   tally.made.add(amount);
+  tally.made.count = issue_time();
   std::string value = *total(metadata.base, metadata.tallies);
   save(cell, std::move(metadata));
   return value;
 }
 
-void KeyEditor::clear() {
-  apply_clear({stamp().time, 0, context_.state.round}, [](Cell, CellMetadata& metadata) {
-    metadata.drop_put();
+void KeyEditor::reset_tally(Cell cell) {
+  CellMetadata metadata = load(cell);
+  for (Tally& tally : metadata.tallies) {
+    if (tally.writer == context_.writer && !tally.counts()) tally.made = tally.cancelled = {issue_time()};
+  }
+  save(cell, std::move(metadata));
+}
+
+void KeyEditor::apply_clear(const CellChanger& change) {
+  changed_ = parts_.whole = true;
+  if (!header_.string.empty()) {
+    CellMetadata string = header_.string;
+    change(kStringCell, string);
+    header_.string = std::move(string);
+  }
+  if (store_.has_cell_metadata()) {
+    std::optional<ClearIndex::Cells> indexed = context_.clears.take(key_);
+    ClearIndex::Cells left{indexed ? indexed->spent : 0};
+    const CellList cells = indexed ? std::move(indexed->others) : store_.cells_with_metadata();
+    for (size_t i = 0; i < cells.size(); ++i) {
+      const Cell cell = store_.read_ahead(cells, i);
+      const CellMetadata before = load(cell);
+      if (before.empty()) continue;
+      CellMetadata after = before;
+      change(cell, after);
+      if (!is_spent(after)) {
+        left.others.add(cell);
+      } else if (!indexed && !after.empty()) {
+        ++left.spent;
+      }
+      if (after != before) save(cell, std::move(after));
+    }
+    context_.clears.add(key_, left);
+  }
+  header_.types_written = 0;
+}
+
+void KeyEditor::end_cells(Fate fate) {
+  apply_clear([&](Cell cell, CellMetadata& metadata) {
+    if (fate == Fate::removed) {
+      for (Put& put : metadata.ended) put.fate = fate;
+    }
+    if (metadata.put) {
+      // A put of merge version 1 does not say whether it is a removal.
+      const bool removes = metadata.put->stamp == metadata.floor ? !store_.value(cell) : metadata.put->removes;
+      metadata.end_put(removes ? Fate::removed : fate);
+    } else if (metadata.has_increments()) {
+      // A cancelled tally does not say whether it was removed or only evicted, so this put does.
+      metadata.add_put({.stamp = stamp(), .fate = fate, .removes = true});
+    }
+    metadata.cleared = must_travel_with_clear(cell, metadata);
     metadata.cancel_increments();
   });
-  stamp_.reset();
+}
+
+void KeyEditor::clear() {
+  const std::optional<CellType> type = store_.type();
+  if (has_version_2()) {
+    discard();
+    if (type <= CellType::json) remove(kStringCell);
+    header_.types_written = 0;
+  } else {
+    header_.clear = Clear{stamp().time, 0, context_.state.round};
+    apply_clear([&](Cell, CellMetadata& metadata) {
+      metadata.drop_below(stamp());
+      metadata.cleared = false;
+      metadata.cancel_increments();
+    });
+    stamp_.reset();  // That clear would also remove a put with the same time.
+  }
+  cleared_ = true;
 }
 
 void KeyEditor::evict() {
+  if (!has_version_2()) return discard_in_version_1();
+  header_.eviction = EvictionStamp{stamp().time, context_.state.round, header_.expiry_stamp.value_or(Stamp()).time};
+  end_cells(Fate::evicted);
+}
+
+// The repetition is a time, because it must also exceed that of a clear which was pruned here but not at a peer.
+void KeyEditor::discard() {
+  if (!has_version_2()) return discard_in_version_1();
   const Clear previous = header_.clear.value_or(Clear());
-  apply_clear({previous.time, previous.repetition + 1, context_.state.round}, [&](Cell cell, CellMetadata& metadata) {
-    if (store_.value(cell)) metadata.put = stamp();
-    // A string is always sent with its clear, and a new list does not reuse the positions of the old one.
-    metadata.evicted = metadata.put && cell.type != CellType::string && cell.type != CellType::list;
+  header_.clear = Clear{previous.time, std::max(stamp().time, previous.repetition + 1), context_.state.round};
+  end_cells(Fate::removed);
+}
+
+void KeyEditor::discard_in_version_1() {
+  const Clear previous = header_.clear.value_or(Clear());
+  // While sites return to this version, a peer may still have such a clear.
+  const uint64_t least = context_.state.needs_version_2() ? stamp().time : 0;
+  header_.clear = Clear{previous.time, std::max(least, previous.repetition + 1), context_.state.round};
+  apply_clear([&](Cell cell, CellMetadata& metadata) {
+    if (store_.value(cell)) add_put(metadata, true);
+    metadata.cleared = must_travel_with_clear(cell, metadata);
     metadata.cancel_increments();
   });
 }
 
 void KeyEditor::create(CellType type) {
   // Another site may still have an expired value that this site has removed, so even a missing key needs a clear. An
-  // unsettled one is enough. Repeating it would resend all of a queue's recent pops whenever the queue runs empty.
+  // unsettled one is enough. Repeating it would visit all of a queue's recent pops whenever the queue runs empty.
   // A new type does need a new clear, or its cells could arrive before the old type's removals and lose against that type.
-  if (store_.type() || !header_.clear || (header_.types_written & ~bit_of(type)) != 0) evict();
+  bool has_clear = header_.clear.has_value();
+  // After an eviction, a clear would stop the rest of the key from being restored. After an expiry, it must.
+  if (header_.eviction && (!has_clear || header_.eviction->time > header_.clear->repetition)) {
+    has_clear = !is_expired(header_.expiry);
+  }
+  if (!has_clear || store_.type() || (header_.types_written & ~bit_of(type)) != 0) discard();
   set_expiry(std::nullopt);
+}
+
+bool KeyEditor::is_expired(std::optional<WallTime> expiry) const {
+  return expiry && *expiry < to_wall(context_.state.clock.now(wall_));
 }
 
 void KeyEditor::set_expiry(std::optional<WallTime> expiry) {
   header_.expiry_stamp = stamp();
   header_.expiry = expiry;
   changed_ = true;
-}
-
-bool KeyEditor::is_unsettled(Round round) const { return round > horizon_; }
-
-void KeyEditor::merge(const KeyChange& theirs, const Outbox* source) {
-  source_ = source;
-  const KeyHeader& header = theirs.header;
-  if (header.clear > header_.clear && is_unsettled(header.clear->round)) merge_clear(*header.clear);
-  if (header.expiry_stamp > header_.expiry_stamp && is_unsettled(header.expiry_stamp->round)) {
-    header_.expiry_stamp = header.expiry_stamp;
-    header_.expiry = header.expiry;
-    changed_ = true;
-  }
-  theirs.for_each_cell([this](const CellChange& cell) { merge_cell(cell); });
-  if (!other_types_.empty()) resolve_types();
-  if (changed_ && store_.type() && store_.expiry() != header_.expiry) store_.set_expiry(header_.expiry);
-}
-
-void KeyEditor::merge_clear(const Clear& clear) {
-  // Deleting the key and restoring the survivors avoids visiting the cells without metadata.
-  CellList survivors;
-  std::string values;
-  const auto keep = [&](Cell cell, std::string_view value) {
-    survivors.add(cell);
-    put_string(values, value);
-  };
-  apply_clear(clear, [&](Cell cell, CellMetadata& metadata) {
-    if (metadata.put && metadata.put->time > clear.time) {
-      if (const auto value = store_.value(cell)) keep(cell, *value);
-      return;
-    }
-    metadata.drop_put();
-    metadata.base.reset();
-    if (const auto value = total(std::nullopt, metadata.tallies)) keep(cell, *value);
-  });
-  if (store_.type()) store_.remove_key();
-  Decoder from(values);
-  for (size_t i = 0; i < survivors.size(); ++i) store_value(store_.read_ahead(survivors, i), from.string());
-}
-
-void KeyEditor::merge_cell(const CellChange& theirs) {
-  const CellMetadata own = load(theirs.cell);
-  const std::optional<Stamp>& put = theirs.metadata.put;
-  const bool put_wins =
-      put > own.put && is_unsettled(put->round) && (!header_.clear || put->time > header_.clear->time);
-  std::span<const Tally> tallies = theirs.metadata.tallies;
-  while (!tallies.empty() && !is_unsettled(tallies.front().round)) tallies = tallies.subspan(1);
-  CellMetadata merged{put_wins ? put : own.put, merged_tallies(own.tallies, tallies)};
-  merged.evicted = merged.put && (own.evicted || theirs.metadata.evicted);
-  if (!put_wins && merged.tallies == own.tallies && merged.evicted == own.evicted) return;
-
-  std::optional<std::string_view> base = own.base;
-  if (put_wins) base = theirs.value_put();
-  const bool base_is_stored = !put_wins && !own.has_increments();
-  if (merged.has_increments()) {
-    merged.base = base_is_stored ? store_.value(theirs.cell) : base;
-    store_value(theirs.cell, total(merged.base, merged.tallies));
-  } else if (!base_is_stored) {
-    store_value(theirs.cell, base);
-  }
-  save(theirs.cell, std::move(merged));
-}
-
-void KeyEditor::store_value(Cell cell, std::optional<std::string_view> value) {
-  const std::optional<CellType> type = store_.type();
-  if (!value) {
-    if (type == cell.type) store_.remove_value(cell);
-  } else if (!type || type == cell.type) {
-    store_.set_value(cell, *value);
-  } else {
-    other_types_.emplace_back(cell, *value);
-  }
-}
-
-// The losing cells are removed by writes of this site, which the source needs too.
-void KeyEditor::resolve_types() {
-  const auto remove = [&](Cell cell) {
-    put(cell);
-    source_ = nullptr;
-  };
-  const std::optional<CellType> stored = store_.type();
-  CellType winner = stored.value_or(CellType::string);
-  for (const auto& [cell, value] : other_types_) winner = std::max(winner, cell.type);
-  if (stored && stored != winner) {
-    for (const OwnedCell& cell : store_.cells()) remove(cell);
-    store_.remove_key();
-  }
-  for (const auto& [cell, value] : std::exchange(other_types_, {})) {
-    if (cell.type == winner) {
-      store_.set_value(cell, value);
-    } else {
-      remove(cell);
-    }
-  }
 }
 
 }  // namespace holdfast::node::sites

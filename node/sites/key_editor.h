@@ -8,9 +8,11 @@
 //   set the field;
 //
 // Only one editor exists at a time. A clear visits the key's cells that have metadata (see clear_index.h), and a conflict between
-// types visits the losing cells. Everything else takes time in proportion to the cells that it names.
+// types visits the losing cells, and a cancelled eviction all cells. Everything else takes time in proportion to the cells that
+// it names. The merge is in key_merge.cc.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -32,6 +34,10 @@ struct EditContext {
   WriterId writer = 0;
   std::vector<Outbox*> outboxes;
   std::string scratch;
+  bool relays = true;           // Merged changes go to the other peers; see mesh.h.
+  uint64_t outage = 0;          // see pruning.h
+  HybridTime last_written = 0;  // the time of this writer's last put or increment
+  uint64_t saves = 0;           // of headers and cells
 };
 
 class KeyEditor {
@@ -42,42 +48,72 @@ class KeyEditor {
   KeyEditor(const KeyEditor&) = delete;
   KeyEditor& operator=(const KeyEditor&) = delete;
 
-  // The cell is set or removed.
-  void put(Cell cell);
+  // Tells an editor that was opened after the key had changed whether it existed before.
+  void opened_late(bool key_existed);
+
+  void put(Cell cell) { write(cell, false); }
+  // The cell may be missing.
+  void remove(Cell cell) { write(cell, true); }
   // An element is pushed to a list. Returns its position.
   std::string push(ListEnd end);
   // The cell, which is missing or a number, is incremented. Returns the value that the command must store, which for
   // floats may be rounded differently from the old value plus the amount.
   std::string add(Cell cell, Amount amount);
-  // The key is deleted, together with earlier puts at other sites that have not arrived yet.
+  // The key is deleted. That removes the elements that this site has, and earlier strings and documents
+  // even if they have not arrived.
   void clear();
-  // The key is evicted, which removes only what this site has.
+  // The key is evicted, or has expired. A concurrent write or change of its expiry brings it back whole.
   void evict();
+  // What this site has of the key is removed for good.
+  void discard();
   // A missing or expired key is created without an expiry.
   void create(CellType type);
   // The time must not be negative.
   void set_expiry(std::optional<WallTime> expiry);
 
+  // Forgets the sum of this writer's cancelled increments, so that every site can prune its tally.
+  void reset_tally(Cell cell);
+
   // Merges a change into the metadata and the value. Whatever was new is relayed to all outboxes except `source`.
   void merge(const KeyChange& theirs, const Outbox* source);
 
-  // Returns the stamp of this editor's puts and expiry since its last clear(). Other sites see only the editor's
-  // result, so these can share a stamp.
+  // Returns the stamp of this editor's puts and expiry. Other sites see only the editor's result, so these can share a stamp.
   const Stamp& stamp();
 
  private:
   using Values = std::vector<std::pair<OwnedCell, std::string>>;
+  using CellChanger = std::function<void(Cell, CellMetadata&)>;
 
+  HybridTime issue_time();
+  bool has_version_2() const { return context_.state.merge_version >= 2; }
+  bool is_expired(std::optional<WallTime> expiry) const;
   CellMetadata load(Cell cell);
+  // Also notes the outage in which a missing cell gets its first metadata. The cell must not have changed yet.
+  CellMetadata load_to_change(Cell cell);
   void save(Cell cell, CellMetadata metadata);
-  // Installs a clear, and calls `change(cell, metadata)` for each cell whose metadata it could change.
-  template <class Change>
-  void apply_clear(const Clear& clear, const Change& change);
+  void note_string_change();
+  void write(Cell cell, bool removes);
+  void add_put(CellMetadata& metadata, bool removes);
+  // Calls `change` for each cell whose metadata a clear could change.
+  void apply_clear(const CellChanger& change);
+  void end_cells(Fate fate);
+  void discard_in_version_1();
 
-  bool is_unsettled(Round round) const;
-  void merge_clear(const Clear& clear);
-  void merge_cell(const CellChange& theirs);
+  // --- The merge.
+  struct Merge {
+    const KeyChange& theirs;
+    bool evicts = false;    // Its eviction is new here.
+    bool restores = false;  // This site cancels that eviction, or another one that it has just heard of.
+  };
+  bool cancels_eviction(const Merge& merge);
+  void merge_expiry(const KeyHeader& theirs);
+  void remove_old_values(bool ends_restorations);
+  void merge_cell(const CellChange& theirs, const Merge& merge);
+  std::optional<std::string> evicted_value(const CellChange& theirs, const Merge& merge, bool loses_base);
+  void restore_old_values();
+  void restore(CellMetadata& metadata);
   void store_value(Cell cell, std::optional<std::string_view> value);
+  void remove_deleted_document();
   void resolve_types();
 
   EditContext& context_;
@@ -88,9 +124,12 @@ class KeyEditor {
   KeyHeader header_;
   std::optional<Stamp> stamp_;
   bool changed_ = false;
+  bool is_new_ = false;         // The key had no header.
+  bool cleared_ = false;        // This editor has removed all values.
+  bool echoes_header_ = false;  // All peers need the header, even if it has not changed.
   ChangedParts parts_;
-  const Outbox* source_ = nullptr;
-  Values other_types_;  // merged values that the key cannot hold while it has its present type
+  const Outbox* source_ = nullptr;  // null if the result includes this site's own writes or decisions
+  Values other_types_;              // merged values that the key cannot hold while it has its present type
 };
 
 }  // namespace holdfast::node::sites

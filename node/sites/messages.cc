@@ -4,6 +4,7 @@
 #include <boost/endian/conversion.hpp>
 
 #include "common/base/text.h"
+#include "node/sites/merge_version.h"
 
 namespace holdfast::node::sites {
 
@@ -52,6 +53,16 @@ void put_body(std::string& to, const Packet& packet) {
   put_reports(to, packet.reports);
   put_string(to, packet.keys);
   packet.term_ends.put(to);
+  if (!packet.routing) return;
+  if (packet.term_ends.empty()) put_number(to, 0);
+  put_number(to, packet.routing->mesh_is_steady);
+  put_number(to, packet.routing->version_2_until);
+  put_number(to, packet.routing->written);
+  put_number(to, packet.routing->after.size());
+  for (const Written& written : packet.routing->after) {
+    put_word(to, written.writer);
+    put_number(to, written.time);
+  }
 }
 
 void put_body(std::string& to, const SnapshotPiece& piece) {
@@ -93,19 +104,37 @@ Status read_status(Decoder& from) {
 
 // A part from the sender's future would win over later writes, or would never be dropped.
 template <class Part>
+bool precedes(const Part& part, const Packet& packet) {
+  return part.time <= packet.clock && part.round <= packet.highest_round;
+}
+
+template <class Part>
 bool precedes(const std::optional<Part>& part, const Packet& packet) {
-  return !part || (part->time <= packet.clock && part->round <= packet.highest_round);
+  return !part || precedes(*part, packet);
 }
 
 bool is_acceptable(const CellChange& change, const Packet& packet, const SiteStore& store) {
-  if (!precedes(change.metadata.put, packet)) return false;
-  for (const Tally& tally : change.metadata.tallies) {
+  const CellMetadata& metadata = change.metadata;
+  if (!precedes(metadata.floor, packet)) return false;
+  if (metadata.put && (metadata.put->stamp.time == 0 || !precedes(metadata.put->stamp, packet))) return false;
+  for (const Put& put : metadata.ended) {
+    if (!precedes(put.stamp, packet)) return false;
+  }
+  for (const Tally& tally : metadata.tallies) {
     if (tally.round > packet.highest_round || tally.made.count > kLargestCount) return false;
   }
   if (!change.value) return true;
   if (change.cell.type == CellType::json) return store.is_valid_json(*change.value);
   if (change.cell.type == CellType::zset) return parse_double(*change.value).has_value();
   return change.cell.type != CellType::set || change.value->empty();
+}
+
+Routing read_routing(Decoder& from, const Packet& packet) {
+  Routing routing{from.flag(), from.round(), from.up_to(packet.clock)};
+  from.require(routing.version_2_until <= packet.highest_round + kVersion2Rounds);
+  routing.after.resize(from.up_to(kMaxMembers));
+  for (Written& written : routing.after) written = {from.word(), from.number()};
+  return routing;
 }
 
 Packet read_packet(Decoder& from, const SiteStore& store) {
@@ -119,12 +148,18 @@ Packet read_packet(Decoder& from, const SiteStore& store) {
   packet.reports = read_reports(from);
   for (const auto& [site, report] : packet.reports) from.require(can_be_succeeded(report.standing));
   packet.keys = from.string();
-  if (from.has_more()) packet.term_ends = TermEnds::read(from);
+  if (from.rest().starts_with('\0')) {
+    from.number();
+  } else if (from.has_more()) {
+    packet.term_ends = TermEnds::read(from);
+  }
+  if (from.has_more()) packet.routing = read_routing(from, packet);
 
   Decoder keys(packet.keys);
   for (KeyChange change; read_key_change(keys, store.databases(), change);) {
     const KeyHeader& header = change.header;
-    keys.require(precedes(header.clear, packet) && precedes(header.expiry_stamp, packet));
+    keys.require(precedes(header.clear, packet) && precedes(header.eviction, packet) &&
+                 precedes(header.expiry_stamp, packet));
     keys.require(!header.clear || header.clear->repetition <= kLargestCount);
     change.for_each_cell([&](const CellChange& cell) { keys.require(is_acceptable(cell, packet, store)); });
   }
@@ -199,7 +234,10 @@ Publication read_publication(Decoder& from) { return {from.string(), from.string
 
 void begin_key_change(std::string& to, Key key, const KeyHeader& header) {
   put_key(to, key);
-  put_header(to, {header.clear, header.expiry_stamp, header.expiry_stamp ? header.expiry : std::nullopt});
+  put_header(to, {.clear = header.clear,
+                  .expiry_stamp = header.expiry_stamp,
+                  .expiry = header.expiry_stamp ? header.expiry : std::nullopt,
+                  .eviction = header.eviction});
 }
 
 void put_cell_change(std::string& to, Cell cell, const CellMetadata& metadata, KeyStore& values) {

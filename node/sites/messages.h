@@ -68,6 +68,20 @@ struct Status {
   bool operator==(const Status&) const = default;
 };
 
+// All of a writer's puts and increments up to a time.
+struct Written {
+  WriterId writer = 0;
+  HybridTime time = 0;
+};
+
+// What protocol version 2 adds to a packet.
+struct Routing {
+  bool mesh_is_steady = false;  // see mesh.h
+  Round version_2_until = 0;    // as in the site state
+  HybridTime written = 0;       // At the end of a batch, the sender's writes up to this time have been sent.
+  std::vector<Written> after;   // what the sender has merged from other sites, unless it relays that
+};
+
 struct Packet {
   Round round = 0;
   Round highest_round = 0;
@@ -79,6 +93,7 @@ struct Packet {
   bool is_probe = false;  // see lag_meter.h
   bool acknowledges_probe = false;
   TermEnds term_ends;  // only if they have changed since the previous packet
+  std::optional<Routing> routing;
 };
 
 struct SnapshotPiece {

@@ -11,18 +11,25 @@ namespace holdfast::node::sites {
 namespace {
 
 // A cell's metadata and a header each begin with a number that says which parts follow.
-enum Parts : uint8_t {
+enum Parts : int {
   kPut = 1,
   kTallies = 2,
-  kEvicted = 4,  // only in a cell's own entry
-  kCellParts = 7,
-  kClear = 4,  // This and the following parts are only in a header.
+  kCleared = 4,  // only in a cell's own entry
+  kClear = 4,    // This and the following parts are only in a header.
   kExpiry = 8,
   kExpiryStamp = 16,
   kExpiryStampIsPut = 32,
+  kClearIsPut = 1 << 15,
+  kEviction = 1 << 16,
 };
 constexpr int kTypesShift = 6;
-constexpr uint64_t kHeaderParts = 0xfff;
+constexpr uint64_t kTypeBits = 0x3f, kCellParts = 0x3f, kHeaderParts = 2 * kEviction - 1;
+
+// Merge version 2 has added these parts of a cell, whose bits begin at different places in a cell's entry and in a header.
+enum NewParts : uint8_t { kPutIsNotFloor = 1, kHasRareParts = 2, kPutRemoves = 4 };
+constexpr int kShiftInCell = 3, kShiftInHeader = 12;
+enum RareParts : uint8_t { kFloor = 1, kEnded = 2, kPutRestores = 4, kOutage = 8, kRareParts = 15 };
+enum EndedParts : uint8_t { kWasEvicted = 1, kEndedRemoves = 2, kEndedRestores = 4, kEndedParts = 7 };
 
 // The count of increments is followed by a number that says how their sum is written.
 enum SumParts : uint8_t { kSmallInteger = 1, kLargeInteger = 2, kReal = 4, kSumParts = 7 };
@@ -81,10 +88,7 @@ Increments read_increments(Decoder& from) {
   return increments;
 }
 
-void put_cell_parts(std::string& to, const CellMetadata& metadata, unsigned other_parts) {
-  put_number(to, other_parts | (metadata.put ? kPut : 0) | (metadata.tallies.empty() ? 0 : kTallies));
-  if (metadata.put) put_stamp(to, *metadata.put);
-  if (metadata.tallies.empty()) return;
+void put_tallies(std::string& to, const CellMetadata& metadata) {
   put_number(to, metadata.tallies.size());
   for (const Tally& tally : metadata.tallies) {
     put_number(to, tally.round);
@@ -95,11 +99,8 @@ void put_cell_parts(std::string& to, const CellMetadata& metadata, unsigned othe
   if (metadata.has_increments()) put_optional(to, metadata.base);
 }
 
-CellMetadata read_cell_parts(Decoder& from, uint64_t parts) {
+void read_tallies(Decoder& from, CellMetadata& metadata) {
   constexpr uint64_t kUsualTallies = 64;
-  CellMetadata metadata;
-  if (parts & kPut) metadata.put = read_stamp(from);
-  if (!(parts & kTallies)) return metadata;
   const uint64_t count = from.number();
   metadata.tallies.reserve(std::min(count, kUsualTallies));
   for (uint64_t i = 0; i < count && from.ok(); ++i) {
@@ -109,8 +110,61 @@ CellMetadata read_cell_parts(Decoder& from, uint64_t parts) {
     metadata.tallies.push_back(tally);
   }
   if (metadata.has_increments()) metadata.base = from.optional();
-  return metadata;
 }
+
+void put_rare_parts(std::string& to, const CellMetadata& metadata, unsigned parts) {
+  put_number(to, parts);
+  if (parts & kFloor) put_stamp(to, metadata.floor);
+  if (parts & kOutage) put_number(to, metadata.outage);
+  if (parts & kEnded) put_number(to, metadata.ended.size());
+  for (const Put& put : metadata.ended) {
+    put_number(to, (put.fate == Fate::evicted ? kWasEvicted : 0) | (put.removes ? kEndedRemoves : 0) |
+                       (put.restores ? kEndedRestores : 0));
+    put_stamp(to, put.stamp);
+  }
+}
+
+void read_rare_parts(Decoder& from, CellMetadata& metadata) {
+  const uint64_t parts = from.up_to(kRareParts);
+  if (parts & kFloor) metadata.floor = read_stamp(from);
+  if (parts & kOutage) metadata.outage = from.number();
+  if (metadata.put) metadata.put->restores = (parts & kPutRestores) != 0;
+  for (uint64_t left = parts & kEnded ? from.number() : 0; left > 0 && from.ok(); --left) {
+    const uint64_t flags = from.up_to(kEndedParts);
+    const Put put{read_stamp(from), flags & kWasEvicted ? Fate::evicted : Fate::removed, (flags & kEndedRemoves) != 0,
+                  (flags & kEndedRestores) != 0};
+    from.require(metadata.ended.empty() || metadata.ended.back().id() < put.id());
+    from.require(!metadata.put || metadata.put->id() != put.id());
+    metadata.ended.push_back(put);
+  }
+}
+
+// A cell whose only put is its floor has the same bytes as in 0.5.0.
+void put_cell_parts(std::string& to, const CellMetadata& metadata, unsigned parts, int shift) {
+  const std::optional<Put>& put = metadata.put;
+  const bool put_is_floor = put && put->stamp == metadata.floor;
+  const unsigned rare = (metadata.floor.time != 0 && !put_is_floor ? kFloor : 0) |
+                        (metadata.ended.empty() ? 0 : kEnded) | (put && put->restores ? kPutRestores : 0) |
+                        (metadata.outage != 0 ? kOutage : 0);
+  if (put) parts |= kPut | ((put_is_floor ? 0 : kPutIsNotFloor) | (put->removes ? kPutRemoves : 0)) << shift;
+  put_number(to, parts | (metadata.tallies.empty() ? 0 : kTallies) | (rare != 0 ? kHasRareParts << shift : 0));
+  if (put) put_stamp(to, put->stamp);
+  if (!metadata.tallies.empty()) put_tallies(to, metadata);
+  if (rare != 0) put_rare_parts(to, metadata, rare);
+}
+
+void read_cell_parts(Decoder& from, uint64_t parts, int shift, CellMetadata& metadata) {
+  const uint64_t added = parts >> shift;
+  if (parts & kPut) {
+    metadata.put = Put{.stamp = read_stamp(from), .removes = (added & kPutRemoves) != 0};
+    if (!(added & kPutIsNotFloor)) metadata.floor = metadata.put->stamp;
+  }
+  if (parts & kTallies) read_tallies(from, metadata);
+  if (added & kHasRareParts) read_rare_parts(from, metadata);
+}
+
+// The clear with which a string is created has the stamp of its put.
+Clear clear_of(const Put& put) { return {0, put.stamp.time, put.stamp.round}; }
 
 template <class Part>
 void drop_if_settled(std::optional<Part>& part, Round horizon) {
@@ -132,13 +186,45 @@ void CellMetadata::cancel_increments() {
   base.reset();
 }
 
-void CellMetadata::drop_put() {
+bool CellMetadata::covers(const Put& other) const {
+  const auto is_at_least = [&](const Put& own) {
+    return own.id() == other.id() && std::pair(own.stamp.time, own.fate) >= std::pair(other.stamp.time, other.fate);
+  };
+  if (put && is_at_least(*put)) return true;
+  const auto at = std::ranges::lower_bound(ended, other.id(), {}, &Put::id);
+  return at != ended.end() && is_at_least(*at);
+}
+
+void CellMetadata::add_put(const Put& added) {
+  if (put && put->id() == added.id()) put.reset();
+  if (added.fate == Fate::current) {
+    if (put) end_put(Fate::removed);
+    put = added;
+    if (ended.empty()) return;
+  }
+  auto at = std::ranges::lower_bound(ended, added.id(), {}, &Put::id);
+  if (at != ended.end() && at->id() == added.id()) at = ended.erase(at);
+  if (added.fate != Fate::current) ended.insert(at, added);
+}
+
+void CellMetadata::end_put(Fate fate) {
+  put->fate = fate;
+  ended.insert(std::ranges::lower_bound(ended, put->id(), {}, &Put::id), *put);
   put.reset();
-  evicted = false;
+}
+
+void CellMetadata::drop_below(const Stamp& stamp) {
+  if (put && put->stamp < stamp) put.reset();
+  std::erase_if(ended, [&](const Put& each) { return each.stamp < stamp; });
+  if (floor < stamp) floor = {};
 }
 
 void CellMetadata::drop_settled(Round horizon) {
-  if (put && put->round <= horizon) drop_put();
+  if (put && put->stamp.round <= horizon) put.reset();
+  if (floor.round <= horizon) floor = {};
+  if (!ended.empty()) std::erase_if(ended, [&](const Put& each) { return each.stamp.round <= horizon; });
+  cleared = cleared && has_puts();
+  if (tallies.empty()) return;
   const auto unsettled = std::ranges::upper_bound(tallies, horizon, {}, &Tally::round);
   if (unsettled == tallies.begin()) return;
   base = total(base, {tallies.begin(), unsettled});
@@ -148,47 +234,64 @@ void CellMetadata::drop_settled(Round horizon) {
 
 void KeyHeader::drop_settled(Round horizon) {
   drop_if_settled(clear, horizon);
+  drop_if_settled(eviction, horizon);
   drop_if_settled(expiry_stamp, horizon);
   string.drop_settled(horizon);
 }
 
 void put_metadata(std::string& to, const CellMetadata& metadata) {
-  put_cell_parts(to, metadata, metadata.evicted ? kEvicted : 0);
+  put_cell_parts(to, metadata, metadata.cleared ? kCleared : 0, kShiftInCell);
 }
 
 void put_header(std::string& to, const KeyHeader& header) {
-  unsigned parts = (header.clear ? kClear : 0) | (header.expiry ? kExpiry : 0);
-  if (header.expiry_stamp) parts |= header.expiry_stamp == header.string.put ? kExpiryStampIsPut : kExpiryStamp;
-  put_cell_parts(to, header.string, parts | header.types_written << kTypesShift);
-  if (header.clear) {
+  const std::optional<Put>& put = header.string.put;
+  unsigned parts = (header.expiry ? kExpiry : 0) | (header.eviction ? kEviction : 0);
+  if (header.clear) parts |= put && *header.clear == clear_of(*put) ? kClearIsPut : kClear;
+  if (header.expiry_stamp) parts |= put && *header.expiry_stamp == put->stamp ? kExpiryStampIsPut : kExpiryStamp;
+  put_cell_parts(to, header.string, parts | header.types_written << kTypesShift, kShiftInHeader);
+  if (parts & kClear) {
     put_number(to, header.clear->time);
     put_number(to, header.clear->repetition);
     put_number(to, header.clear->round);
   }
   if (header.expiry) put_word(to, to_unix_ms(*header.expiry));
   if (parts & kExpiryStamp) put_stamp(to, *header.expiry_stamp);
+  if (!header.eviction) return;
+  put_number(to, header.eviction->time);
+  put_number(to, header.eviction->round);
+  put_number(to, header.eviction->expiry_seen);
 }
 
 CellMetadata read_metadata(Decoder& from, CellType type) {
   const uint64_t parts = from.up_to(kCellParts);
-  CellMetadata metadata = read_cell_parts(from, parts);
-  metadata.evicted = (parts & kEvicted) != 0;
-  from.require(!metadata.evicted || (metadata.put && type != CellType::string));
+  CellMetadata metadata;
+  read_cell_parts(from, parts, kShiftInCell, metadata);
+  metadata.cleared = (parts & kCleared) != 0;
+  from.require(!metadata.cleared || (metadata.has_puts() && type != CellType::string));
   from.require(!metadata.empty() && (metadata.tallies.empty() || can_be_incremented(type)));
   if (type == CellType::zset && metadata.base) from.require(parse_double(*metadata.base).has_value());
   return metadata;
 }
 
-KeyHeader read_header(Decoder& from) {
+static void read_header(Decoder& from, KeyHeader& header) {
   const uint64_t parts = from.up_to(kHeaderParts);
-  KeyHeader header{.string = read_cell_parts(from, parts), .types_written = static_cast<uint8_t>(parts >> kTypesShift)};
-  if (parts & kClear) header.clear = Clear{from.number(), from.number(), from.round()};
+  header.types_written = static_cast<uint8_t>(parts >> kTypesShift & kTypeBits);
+  read_cell_parts(from, parts, kShiftInHeader, header.string);
+  const std::optional<Put>& put = header.string.put;
+  if (parts & kClear) header.clear = Clear{from.number(), read_time(from), from.round()};
+  if ((parts & kClearIsPut) && put) header.clear = clear_of(*put);
   if (parts & kExpiry) {
     header.expiry = from_unix_ms(static_cast<int64_t>(from.word()));
     from.require(*header.expiry >= WallTime());
   }
   if (parts & kExpiryStamp) header.expiry_stamp = read_stamp(from);
-  if (parts & kExpiryStampIsPut) header.expiry_stamp = header.string.put;
+  if ((parts & kExpiryStampIsPut) && put) header.expiry_stamp = put->stamp;
+  if (parts & kEviction) header.eviction = EvictionStamp{from.number(), from.round(), from.number()};
+}
+
+KeyHeader read_header(Decoder& from) {
+  KeyHeader header;
+  read_header(from, header);
   return header;
 }
 
@@ -205,10 +308,15 @@ bool is_settled_header(std::string_view bytes, Round horizon) {
   return !has_recent_put && load_header(bytes, horizon).empty();
 }
 
-KeyHeader load_header(std::string_view bytes, Round horizon) {
+void load_header(std::string_view bytes, Round horizon, KeyHeader& empty_header) {
   Decoder from(bytes);
-  KeyHeader header = read_header(from);
-  header.drop_settled(horizon);
+  read_header(from, empty_header);
+  empty_header.drop_settled(horizon);
+}
+
+KeyHeader load_header(std::string_view bytes, Round horizon) {
+  KeyHeader header;
+  load_header(bytes, horizon, header);
   return header;
 }
 

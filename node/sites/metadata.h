@@ -7,6 +7,7 @@
 #include <compare>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "node/sites/encoding.h"
@@ -15,31 +16,67 @@
 
 namespace holdfast::node::sites {
 
+// A put only moves down this list. The numbers are part of the stored format.
+enum class Fate : uint8_t { current, evicted, removed };
+
+// One writer's last write of a cell, which stands for its earlier ones too.
+struct Put {
+  Stamp stamp;
+  Fate fate = Fate::current;
+  bool removes = false;   // It leaves the cell without a value.
+  bool restores = false;  // It repeats a value whose eviction was cancelled, and yields to every client's write.
+
+  // A restoration must not stand for its writer's earlier put, because that put's fate may still change.
+  std::pair<WriterId, bool> id() const { return {stamp.writer, restores}; }
+  bool operator==(const Put&) const = default;
+};
+
 struct CellMetadata {
-  std::optional<Stamp> put;    // the last put or removal
+  std::optional<Put> put;      // the current one
   std::vector<Tally> tallies;  // ordered by their IDs
   // The value last put, while has_increments(). At other times, that is the value in the keyspace.
   std::optional<std::string> base;
-  // An eviction has covered this put or an earlier one. Its clear spares such puts, so the cell must be sent with it.
-  bool evicted = false;
+  std::vector<Put> ended;  // the other puts, ordered by their IDs
+  // The last put of merge version 1, which replaces all puts with lower stamps without naming them. Its time may be 0.
+  Stamp floor;
+  // If the cell or key had neither a value nor metadata at some time in an outage, this is the outage's ID. See
+  // pruning.h. It is not sent to peers.
+  uint64_t outage = 0;
+  // A clear has covered this cell. It spares cells with puts, so the cell must be sent with it.
+  bool cleared = false;
 
-  bool empty() const { return !put && tallies.empty(); }
+  bool has_puts() const { return put || !ended.empty(); }
+  bool empty() const { return !has_puts() && tallies.empty() && floor.time == 0; }
   bool has_increments() const;
   // Returns a writer's tally, which is added if necessary.
   Tally& tally(Round round, WriterId writer);
   void cancel_increments();
-  void drop_put();
+  // Returns whether there is a put with this ID that is later, or is the same with at least this fate.
+  bool covers(const Put& other) const;
+  // Replaces any put with the same ID. If the new one is current, it also ends the current one.
+  void add_put(const Put& added);
+  void end_put(Fate fate);
+  // Drops the puts and the floor if their stamps are lower.
+  void drop_below(const Stamp& stamp);
   // Drops the parts up to the horizon, and adds their increments to the base. The cell's value stays the same.
   void drop_settled(Round horizon);
   bool operator==(const CellMetadata&) const = default;
 };
 
-// Removes the puts up to `time`, and all cells without metadata.
+// Removes the values that have no current put, which are those that every site has had for long.
 struct Clear {
-  HybridTime time = 0;
+  HybridTime time = 0;  // In merge version 1, DEL also removes the puts up to this time.
   uint64_t repetition = 0;
   Round round = 0;
   auto operator<=>(const Clear&) const = default;
+};
+
+// A clear that a site cancels if it has a write that the evicting site had not seen.
+struct EvictionStamp {
+  HybridTime time = 0;
+  Round round = 0;
+  HybridTime expiry_seen = 0;  // the time of the key's expiry stamp at the evicting site, or 0
+  auto operator<=>(const EvictionStamp&) const = default;
 };
 
 struct KeyHeader {
@@ -49,8 +86,9 @@ struct KeyHeader {
   std::optional<WallTime> expiry;
   CellMetadata string;
   uint8_t types_written = 0;  // a bit for each type of cell that has changed here since the clear; not sent to peers
+  std::optional<EvictionStamp> eviction;
 
-  bool empty() const { return !clear && !expiry_stamp && string.empty(); }
+  bool empty() const { return !clear && !eviction && !expiry_stamp && string.empty(); }
   void drop_settled(Round horizon);
   bool operator==(const KeyHeader&) const = default;
 };
@@ -63,6 +101,7 @@ KeyHeader read_header(Decoder& from);
 // These return the unsettled parts of bytes from the store, which may be empty.
 CellMetadata load_metadata(std::string_view bytes, CellType type, Round horizon);
 KeyHeader load_header(std::string_view bytes, Round horizon);
+void load_header(std::string_view bytes, Round horizon, KeyHeader& empty_header);
 // Returns whether load_header() would return an empty header, usually without decoding all of it.
 bool is_settled_header(std::string_view bytes, Round horizon);
 

@@ -15,12 +15,15 @@ uint32_t hash_of_name(Key key) { return static_cast<uint32_t>(std::hash<std::str
 constexpr size_t kPacketsOfWholeKey = 2;
 
 CellMetadata metadata_of(KeyStore& key, Cell cell, Round horizon) {
-  return load_metadata(key.cell_metadata(cell), cell.type, horizon);
+  const std::string_view bytes = key.cell_metadata(cell);
+  CellMetadata metadata = bytes.empty() ? CellMetadata() : load_metadata(bytes, cell.type, horizon);
+  metadata.outage = 0;
+  return metadata;
 }
 
 // Such a cell may be part of a clear, so it must travel with it.
 bool records_removal(KeyStore& key, Cell cell, const CellMetadata& metadata) {
-  return metadata.evicted ||
+  return metadata.cleared || !metadata.ended.empty() ||
          std::ranges::any_of(metadata.tallies, [](const Tally& tally) { return tally.cancelled.count > 0; }) ||
          !key.value(cell);
 }
@@ -129,7 +132,11 @@ void Outbox::prefetch_front(SiteStore& store) const {
 
 void Outbox::scan_some(SiteStore& store, Round horizon) {
   cursor_ = store.scan_metadata(cursor_, [&](Key key, std::string_view header, bool has_cell_metadata) {
-    const bool whole = !has_cell_metadata || load_header(header, horizon).clear;
+    bool whole = !has_cell_metadata;
+    if (!whole) {
+      const KeyHeader loaded = load_header(header, horizon);
+      whole = loaded.clear || loaded.eviction;
+    }
     begun_.push_back({OwnedKey(key), {.whole = whole, .string = true, .all_cells = true}});
   });
   scanning_ = cursor_ != 0;
@@ -138,7 +145,8 @@ void Outbox::scan_some(SiteStore& store, Round horizon) {
 bool Outbox::take_key(Begun& begun, SiteStore& store, Round horizon, size_t bytes, std::string& to) {
   ChangedParts& parts = begun.parts;
   KeyStore& key = store.open(begun.key);
-  const KeyHeader header = load_header(key.header(), horizon);
+  KeyHeader header = load_header(key.header(), horizon);
+  header.string.outage = 0;
   begin_key_change(to, begun.key, header);
   if (std::exchange(parts.string, false) || parts.whole) put_cell_change(to, kStringCell, header.string, key);
   if (std::exchange(parts.all_cells, false)) {

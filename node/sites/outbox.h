@@ -34,6 +34,8 @@ class Outbox {
 
   bool empty() const { return !needs_scan_ && !within_batch() && queue_.empty(); }
   bool within_batch() const { return scanning_ || queued_in_batch_ > 0 || !begun_.empty(); }
+  // Returns whether some change of this key may not have been sent yet.
+  bool may_hold(Key key) { return needs_scan_ || scanning_ || contains(key); }
   // Makes the changes so far the current batch. Requires that the previous one has ended.
   void begin_batch();
   // Returns the batch's next key changes. It stops once they have `bytes`, but does not divide a cell or a clear.

@@ -24,7 +24,9 @@ void Peer::poll_connections() {
 }
 
 Greeting Peer::greeting() const {
-  return {.site = site_.options.name,
+  return {.oldest_version = site_.state.needs_version_2() ? 2 : kOldestProtocolVersion,
+          .newest_version = site_.options.protocol_version,
+          .site = site_.options.name,
           .databases = static_cast<uint64_t>(site_.store.databases()),
           .epoch = site_.env.epoch(),
           .term = site_.rounds.term(),
@@ -130,7 +132,7 @@ void Peer::close_connections(std::string_view why) {
 
 void Peer::begin_exchange() {
   site_.rounds.learn(name, {{link->theirs->incarnation, false, link->pair.rank.term}});
-  link->exchange.emplace(site_, name, link->pair.output, lag_);
+  link->exchange.emplace(site_, name, link->pair, lag_);
   link->catch_up.begin(site_.env.now());
   ++exchanges_;
   advanced_ = true;

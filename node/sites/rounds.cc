@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/sites/merge_version.h"
+
 namespace holdfast::node::sites {
 
 namespace {
@@ -137,6 +139,7 @@ void Rounds::learn_round(Round round) {
   if (round <= state_.highest_round) return;
   state_.highest_round = round;
   state_.term_ends.drop_settled(state_.horizon());
+  std::erase_if(state_.received, [&](const Received& each) { return each.round <= state_.horizon(); });
   record_.state_changed();
 }
 
@@ -153,7 +156,7 @@ void Rounds::learn_term_ends(const TermEnds& ends) {
   record_.state_changed();
 }
 
-void Rounds::poll() {
+void Rounds::poll(bool allows_version_2) {
   if (!state_.exists()) return;
   if (!needs_next_round()) {
     waiting_since_.reset();
@@ -163,12 +166,13 @@ void Rounds::poll() {
   if (superseded()) return;
   publish_if_durable();
   if (waiting_since_) advance_if_possible();
-  update_report();
+  update_report(kSupportedTypes | (allows_version_2 ? kReportsVersion2 : 0));
   publish_if_durable();
 }
 
 bool Rounds::needs_next_round() const {
   if (state_.round < std::max(state_.highest_round, wanted_) || state_.advanced_in != term_) return true;
+  if (state_.merge_version < 2 && state_.needs_version_2()) return true;
   return store_.metadata_bytes() > 0 || store_.has_expired_keys(to_wall(state_.clock.now(env_.wall_now())));
 }
 
@@ -193,10 +197,10 @@ void Rounds::advance_if_possible() {
   waiting_since_.reset();
 }
 
-void Rounds::update_report() {
+void Rounds::update_report(uint64_t types) {
   Report& own = state_.reports[state_.name];
-  if (own.round != state_.round || own.view != view_) {
-    own = {own.standing, own.number + 1, state_.round, view_, kSupportedTypes};
+  if (own.round != state_.round || own.view != view_ || own.types != types) {
+    own = {own.standing, own.number + 1, state_.round, view_, types};
     auto& views = state_.reported_views;
     std::erase_if(views,
                   [&](const ReportedView& old) { return old.view == view_ || old.last_round <= state_.horizon(); });

@@ -44,13 +44,16 @@ class Rounds {
 
   // --- Rounds.
   // Publishes this site's report once it is durable, and begins the next round if that is necessary and allowed.
-  void poll();
+  void poll(bool allows_version_2);
   void learn_round(Round round);
   // Keeps the rounds going until this one, even if there is no metadata.
   void advance_to(Round round) { wanted_ = std::max(wanted_, round); }
   // Returns the reports to send, and a number that changes with them.
   Reports published_reports() const;
   uint64_t reports_version() const { return reports_version_; }
+  View view() const { return view_; }
+  // Returns how long the next round has been due.
+  Nanos waited() const { return env_.now() - waiting_since_.value_or(env_.now()); }
   bool stalled() const { return waiting_since_ && env_.now() - *waiting_since_ >= kStalledAfter; }
   // Reports wait for the end of a batch. While a long one is moving, the rounds are slow but not stalled.
   void batch_progressed();
@@ -86,7 +89,7 @@ class Rounds {
   bool allows_next_round(const Report& report) const;
   bool needs_next_round() const;
   void advance_if_possible();
-  void update_report();
+  void update_report(uint64_t types);
   void publish_if_durable();
 
   SiteEnvironment& env_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/sites/key_editor.h"
+#include "node/sites/mesh.h"
 #include "node/sites/publication.h"
 #include "node/sites/rounds.h"
 
@@ -33,6 +34,7 @@ struct SiteContext {
   Rounds rounds{env, store, state, record, clock};
   EditContext edits{store, state, record, ClearIndex(options.min_spent_cells)};
   PublicationCounts publications;
+  Mesh mesh;
   bool accepted_writes = false;
 };
 

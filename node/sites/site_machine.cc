@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/assert.h"
+#include "node/sites/merge_version.h"
 
 namespace holdfast::node::sites {
 
@@ -72,7 +73,8 @@ bool SiteMachine::poll() {
   if (!site_.state.exists()) handshake_.choose_founder();
   track_isolated_writes();
   if (at_limit()) enforce_limit();
-  if (!handshake_.syncing()) site_.rounds.poll();
+  if (!handshake_.syncing() && site_.state.exists()) poll_rounds();
+  choose_relaying();
   site_.edits.clears.set_horizon(site_.state.horizon());
   bool has_more = false;
   for (Peer& peer : peers_) {
@@ -80,11 +82,46 @@ bool SiteMachine::poll() {
     if (peer.link && peer.link->exchange) has_more |= peer.link->exchange->send();
     peer.log_reason();
   }
+  const auto [members, linked] = count_members([](const Exchange&) { return true; });
+  pruner_.poll(linked < members && !handshake_.syncing());
   poll_start_wait();
   site_.rounds.propagate();
   announce_time();
   announce_readiness();
   return has_more;
+}
+
+void SiteMachine::poll_rounds() {
+  const auto is_old = [](const Peer& peer) { return peer.link && peer.link->pair.version < 2; };
+  site_.rounds.poll(
+      allows_version_2(site_.state, site_.options, site_.env.replica_versions(), std::ranges::any_of(peers_, is_old)));
+  if (update_merge_version(site_.state)) site_.record.state_changed();
+  for (Peer& peer : peers_) {
+    if (is_old(peer) && site_.state.needs_version_2()) peer.close_link("the peer runs 0.5.0; upgrade it");
+  }
+}
+
+std::pair<size_t, size_t> SiteMachine::count_members(bool (*holds)(const Exchange&)) const {
+  size_t members = 0, found = 0;
+  for (const auto& [name, report] : site_.state.reports) {
+    if (name == site_.state.name || report.standing.forgotten) continue;
+    ++members;
+    const auto peer = std::ranges::find(peers_, name, &Peer::name);
+    found += peer != peers_.end() && peer->link && peer->link->exchange && holds(*peer->link->exchange) ? 1 : 0;
+  }
+  return {members, found};
+}
+
+// This follows the rounds, so that a report with a new view travels after the writes that were not relayed before.
+void SiteMachine::choose_relaying() {
+  const auto [members, working] = count_members([](const Exchange& each) { return each.is_working(); });
+  site_.mesh.poll(members > 1 && working == members, site_.rounds.view(), site_.state.round);
+  const bool relays = !site_.mesh.is_steady() ||
+                      count_members([](const Exchange& each) { return each.peer_mesh_is_steady(); }).second < members;
+  if (std::exchange(site_.edits.relays, relays) || !relays) return;
+  for (Peer& peer : peers_) {
+    if (peer.link && peer.link->exchange) peer.link->exchange->resend();
+  }
 }
 
 void SiteMachine::poll_peer(Peer& peer) {
@@ -225,6 +262,12 @@ void SiteMachine::forward(const Publication& publication) {
   }
 }
 
+bool SiteMachine::can_continue(ConnectionId connection) const {
+  return std::ranges::any_of(peers_, [&](const Peer& peer) {
+    return peer.is_link_input(connection) && peer.link->exchange && peer.link->exchange->can_continue();
+  });
+}
+
 void SiteMachine::disconnected(ConnectionId connection, std::string_view reason) {
   for (Peer& peer : peers_) peer.disconnected(connection, reason);
 }
@@ -291,6 +334,13 @@ KeyEditor SiteMachine::open_editor(Key key) {
   return {site_.edits, key, site_.clock.now()};
 }
 
+void SiteMachine::evict(Key key) {
+  const std::optional<KeyFilter>& outdated = continuity_.isolated_writes;
+  const bool is_outdated = continuity_.must_purge && outdated && outdated->may_contain(key);
+  KeyEditor editor = open_editor(key);
+  is_outdated ? editor.discard() : editor.evict();
+}
+
 bool SiteMachine::may_remove_expired(Key key, WallTime expiry) {
   return expiry < to_wall(site_.state.settled_time) && site_.store.open(key).header().empty();
 }
@@ -329,6 +379,13 @@ const KeyFilter* SiteMachine::keys_to_purge() {
 }
 
 void SiteMachine::purged() { continuity_.must_purge = awaits_purge_ = false; }
+
+bool SiteMachine::frees_expired(bool memory_is_short) const {
+  return site_.state.merge_version >= 2 && (memory_is_short || site_.edits.outage != 0);
+}
+
+// This is no client's write, so a site sync may discard it.
+void SiteMachine::free_expired(Key key) { KeyEditor(site_.edits, key, site_.clock.now()).evict(); }
 
 Result<> SiteMachine::join(std::string_view name) {
   Peer* peer = find_peer(name);

@@ -9,9 +9,11 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "node/sites/handshake.h"
+#include "node/sites/pruning.h"
 #include "node/sites/start_wait.h"
 
 namespace holdfast::node::sites {
@@ -46,6 +48,8 @@ class SiteMachine {
   // A message has arrived on a dialed connection. If this returns false, the driver stops reading from the connection,
   // and offers the message again within 100 ms.
   [[nodiscard]] bool receive(ConnectionId connection, std::string_view message);
+  // Returns whether the message that was not taken has only waited for other sites' writes, which have now arrived.
+  bool can_continue(ConnectionId connection) const;
   void disconnected(ConnectionId connection, std::string_view reason);
   // The primary has pinged its replicas, or one has synced. Unlike the other events, this may occur at any time.
   void request_announcement() { announcement_requested_ = readiness_requested_ = true; }
@@ -64,9 +68,14 @@ class SiteMachine {
   // Returns whether there is a site state. Without one, the next four functions must not be called.
   bool tracks_writes() const { return site_.state.exists(); }
   KeyEditor edit(Key key);
-  void evict(Key key) { open_editor(key).evict(); }
+  // Records an eviction, or the removal of one of keys_to_purge(), which no concurrent write may cancel.
+  void evict(Key key);
   // Returns whether no site can extend this expired key any more. Removing it needs no editor.
   bool may_remove_expired(Key key, WallTime expiry);
+  // Returns whether expired keys should be freed without waiting for that, and records that this happens to one. A site that
+  // has extended the key will send it again.
+  bool frees_expired(bool memory_is_short) const;
+  void free_expired(Key key);
   // Propagates the state record with which every transaction that changes data must end.
   void end_transaction() { site_.env.propagate(site_.record.finish(site_.state)); }
   // Queues a publication for each peer that can take it now, and drops it for the others. This may occur at any time.
@@ -91,6 +100,7 @@ class SiteMachine {
   const PublicationCounts& publication_counts() const { return site_.publications; }
   // Returns the memory for the names of unsent keys and cells, and for unsent publications.
   size_t outbox_bytes() const;
+  bool relays() const { return site_.edits.relays; }
   const Term& term() const { return site_.rounds.term(); }
 
   Result<> check_invariants() const;
@@ -107,6 +117,10 @@ class SiteMachine {
   bool syncs_before_serving() const;
   void announce_readiness();
   void announce_time();
+  void poll_rounds();
+  // Returns how many other members there are, and how many of them have an exchange for which this is true.
+  std::pair<size_t, size_t> count_members(bool (*holds)(const Exchange&)) const;
+  void choose_relaying();
   bool at_limit() const { return site_.store.metadata_bytes() >= site_.options.metadata_limit; }
   bool at_hard_limit() const;
   std::string_view site_to_forget() const;
@@ -117,6 +131,7 @@ class SiteMachine {
   Peers peers_;
   Handshake handshake_;
   StartWait start_wait_;
+  Pruner pruner_{site_};
   Continuity& continuity_ = site_.env.continuity();
   Round written_in_ = site_.state.round;        // The last write of a client was in this round or earlier.
   bool awaits_purge_ = continuity_.must_purge;  // Data commands do.

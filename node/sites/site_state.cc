@@ -6,7 +6,7 @@ namespace holdfast::node::sites {
 
 namespace {
 
-enum StateFlags : uint8_t { kUnshared = 1, kHasTermEnds = 2, kStateFlags = 3 };
+enum StateFlags : uint8_t { kUnshared = 1, kHasTermEnds = 2, kHasVersion2 = 4, kStateFlags = 7 };
 
 }  // namespace
 
@@ -19,6 +19,24 @@ bool is_valid_site_name(std::string_view name) {
 }
 
 Round SiteState::horizon() const { return highest_round - kRoundsKept; }
+
+// Every write arrives within three rounds. But if some sites have pruned it, the others can pass it on much later. It must
+// then leave alone the concurrent values that have settled meanwhile.
+bool SiteState::is_recent(Round written_in) const {
+  constexpr Round kRecentRounds = 5;
+  return written_in > (needs_version_2() ? highest_round - kRecentRounds : horizon());
+}
+
+bool SiteState::has_received(WriterId writer, HybridTime time) const {
+  for (const Received& each : received) {
+    if (each.writer == writer) return time <= each.time;
+  }
+  return false;
+}
+
+bool SiteState::has_received_later(HybridTime time) const {
+  return std::ranges::any_of(received, [&](const Received& each) { return each.time > time; });
+}
 
 Report SiteState::report_of(std::string_view site) const {
   const auto found = reports.find(site);
@@ -81,8 +99,18 @@ void put_state(std::string& to, const SiteState& state) {
   }
   put_number(to, state.settled_time);
   put_term(to, state.advanced_in);
-  put_number(to, (state.unshared ? kUnshared : 0) | (state.term_ends.empty() ? 0 : kHasTermEnds));
+  put_number(to, (state.unshared ? kUnshared : 0) | (state.term_ends.empty() ? 0 : kHasTermEnds) |
+                     (state.needs_version_2() ? kHasVersion2 : 0));
   state.term_ends.put(to);
+  if (!state.needs_version_2()) return;
+  put_number(to, state.merge_version);
+  put_number(to, state.version_2_until);
+  put_number(to, state.received.size());
+  for (const Received& received : state.received) {
+    put_word(to, received.writer);
+    put_number(to, received.time);
+    put_number(to, received.round);
+  }
 }
 
 std::string read_site_name(Decoder& from) {
@@ -122,6 +150,13 @@ SiteState read_state(Decoder& from) {
   const uint64_t flags = from.up_to(kStateFlags);
   state.unshared = (flags & kUnshared) != 0;
   if (flags & kHasTermEnds) state.term_ends = TermEnds::read(from);
+  if (flags & kHasVersion2) {
+    state.merge_version = static_cast<int>(from.up_to(2));
+    state.version_2_until = from.round();
+    state.received.resize(from.up_to(kMaxReceived));
+    for (Received& received : state.received) received = {from.word(), from.up_to(state.clock.latest()), from.round()};
+    from.require(state.merge_version > 0 && state.needs_version_2());
+  }
   from.require(state.round > 0 && state.reports.contains(state.name) && !state.standing_of(state.name).forgotten);
   return state;
 }

@@ -50,7 +50,7 @@ struct Report {
   Round round = 0;
   View view = 0;
   // The cell types that the site can merge. Unknown bits are stored and relayed, so that a release with a new type can
-  // refuse it until all members report it.
+  // refuse it until all members report it. One bit stands for merge version 2.
   uint64_t types = 0;
   auto operator<=>(const Report&) const = default;
 };
@@ -68,6 +68,15 @@ struct ReportedView {
   bool operator==(const ReportedView&) const = default;
 };
 
+// A site has merged all of one writer's puts and increments up to a time.
+struct Received {
+  WriterId writer = 0;
+  HybridTime time = 0;
+  Round round = 0;  // in which this was noted
+  bool operator==(const Received&) const = default;
+};
+inline constexpr size_t kMaxReceived = 256;
+
 struct SiteState {
   uint64_t dataset = 0;  // 0 if the node has no site state
   std::string name;
@@ -81,9 +90,20 @@ struct SiteState {
   Term advanced_in;                          // the last term in which this site began a round
   bool unshared = false;                     // Writes were accepted on data that may be stale.
   TermEnds term_ends;
+  // The version of the rules by which this site records its writes, and the round until which the dataset may have
+  // metadata of version 2, or 0. See merge_version.h.
+  int merge_version = 1;
+  Round version_2_until = 0;
+  // A put or increment that is listed here, but has no metadata, has been removed and pruned. See pruning.h.
+  std::vector<Received> received;
 
   bool exists() const { return dataset != 0; }
   Round horizon() const;
+  bool needs_version_2() const { return version_2_until != 0; }
+  // Returns whether a clear or put of this round can be new here, and still remove a value.
+  bool is_recent(Round written_in) const;
+  bool has_received(WriterId writer, HybridTime time) const;
+  bool has_received_later(HybridTime time) const;  // from any writer
   // Returns an empty report for an unknown site.
   Report report_of(std::string_view site) const;
   Standing standing_of(std::string_view site) const { return report_of(site).standing; }

@@ -19,10 +19,11 @@ void recycle(std::string& buffer) {
 }
 
 bool is_valid_entry(Cell cell, std::string_view bytes) {
+  if (bytes.empty()) return true;
   Decoder from(bytes);
   if (cell == kStringCell) {
     read_header(from);
-  } else if (!bytes.empty()) {
+  } else {
     read_metadata(from, cell.type);
   }
   return from.finished();

@@ -25,7 +25,7 @@ class StateRecordWriter {
 
   void state_changed();
   void state_replaced();
-  // A key's cells must be followed by its header. Empty bytes remove a cell's entry.
+  // A key's cells must be followed by its header. Empty bytes remove an entry.
   void add_cell(Key key, Cell cell, std::string_view bytes);
   void add_header(Key key, std::string_view bytes);
 

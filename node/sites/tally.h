@@ -20,7 +20,7 @@ struct Amount {
 };
 
 struct Increments {
-  uint64_t count = 0;
+  uint64_t count = 0;  // It grows with each increment. Since merge version 2, it is the time of the last one.
   Amount sum;
 
   void add(Amount amount);

@@ -95,7 +95,7 @@ def test_a_later_release_links_only_while_it_speaks_this_protocol(space: Workspa
             with sites.partition(paris):
                 versions[:] = [3, 4]
             for site in sites:
-                site.primary.wait_log("site virginia speaks protocol versions 3 to 4, but site paris speaks 1 to 2; upgrade site paris")
+                site.primary.wait_log("site virginia speaks protocol versions 3 to 4, but site paris speaks 2 to 2; upgrade site paris")
             poll(lambda: "upgrade site paris" in paris.peer(virginia)["reason"], 20, "INFO names the remedy")
             assert paris.peer(virginia)["state"] == "connecting"
             load.wait_writes()

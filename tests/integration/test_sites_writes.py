@@ -39,7 +39,7 @@ CONCURRENT = [
     ("ZADD @ 1 m", "ZINCRBY @ 2 m", "ZINCRBY @ inf m", "ZSCORE @ m", "inf"),
     ("", "ZINCRBY @ 1e300 m; DEL @; ZINCRBY @ 1 m", "ZINCRBY @ 2 m", "ZSCORE @ m", "3"),
     # Fields and members
-    ("HSET @ c 0", "HSET @ a 1 b 1 c 1", "HSET @ b 2; HDEL @ c", "HMGET @ a b c", ["1", "2", None]),
+    ("HSET @ c 0 d 0", "HSET @ a 1 b 1 c 1", "HSET @ b 2; HDEL @ c d", "HMGET @ a b c d", ["1", "2", "1", None]),
     ("SADD @ a", "SADD @ b", "SPOP @ 5", "SMEMBERS @", ["b"]),
     ("ZADD @ 1 a", "ZADD @ 2 b", "ZREMRANGEBYSCORE @ -inf inf", "ZRANGE @ 0 -1", ["b"]),
     ("ZADD @ 1 a", "ZADD @ 2 b", "ZPOPMIN @ 5", "ZRANGE @ 0 -1", ["b"]),
@@ -48,11 +48,22 @@ CONCURRENT = [
     # Unconditional writes count even if they change nothing at their site.
     ("", "SET @ a", "DEL @", "EXISTS @", 0),
     ("", "JSON.SET @ $ 1", "JSON.DEL @", "EXISTS @", 0),
-    ("", "HSET @ a 1 b 2", "HDEL @ a", "HKEYS @", ["b"]),
-    ("", "SADD @ a", "SINTERSTORE @ missing", "EXISTS @", 0),
+    ("", "SET @ a", "SINTERSTORE @ missing", "EXISTS @", 0),
     ("SADD @ a", "SREM @ a", "SADD @ a", "SMEMBERS @", ["a"]),
     ("ZADD @ 1 a", "ZADD @ 2 a", "ZADD @ 1 a", "ZSCORE @ a", "1"),
     ("SET @ a", f"EXPIREAT @ {FAR}", "PERSIST @", "TTL @", -1),
+    # A removal takes only the elements that its site has seen, whichever command makes it.
+    ("", "HSET @ a 1", "HDEL @ a", "HKEYS @", ["a"]),
+    ("ZADD @ 1 a", "ZADD @ 9 a", "ZREMRANGEBYSCORE @ 0 5", "ZSCORE @ a", "9"),
+    ("RPUSH @ a", "RPUSH @ b", "DEL @", "LRANGE @ 0 -1", ["b"]),
+    ("SADD @ a", "SADD @ b", "UNLINK @", "SMEMBERS @", ["b"]),
+    ("SADD @ a", "SADD @ a", "DEL @", "SMEMBERS @", ["a"]),
+    ("HSET @ a 1", "HSET @ b 2", "EXPIRE @ -1", "HKEYS @", ["b"]),
+    ("RPUSH @ a", "RPUSH @ b", "RENAME @ @2", "LRANGE @ 0 -1", ["b"]),
+    ("", "SADD @ a", "SINTERSTORE @ missing", "SMEMBERS @", ["a"]),
+    ("ZADD @ 1 a; ZADD @2 3 c", "ZADD @ 2 b", "RENAME @2 @", "ZRANGE @ 0 -1", ["b", "c"]),
+    ("ZADD @ 1 a; ZADD @2 3 c", "ZADD @ 2 b", "COPY @2 @ REPLACE", "ZRANGE @ 0 -1", ["b", "c"]),
+    ("HSET @ a 1", "HSET @ b 2", "SET @ a", "HKEYS @", ["b"]),
     # Lists
     ("RPUSH @ a", "RPUSH @ b", "RPUSH @ c; LPUSH @ d", "LRANGE @ 0 -1", ["d", "a", "b", "c"]),
     ("RPUSH @ a b", "LPOP @", "LPOP @", "LRANGE @ 0 -1", ["b"]),
@@ -75,8 +86,6 @@ CONCURRENT = [
     ("", "HSET @ a 1", "SADD @ a", "TYPE @", "hash"),
     ("", "SADD @ a", "JSON.SET @ $ 1", "TYPE @", "set"),
     ("", "JSON.SET @ $ 1", "SET @ a", "JSON.GET @", "1"),
-    ("HSET @ a 1", "HSET @ b 2", "SET @ a", "GET @", "a"),
-    ("SADD @ a; SADD @2 c", "SADD @ b", "RENAME @2 @", "SMEMBERS @", ["c"]),
     ("RPUSH @2 2 1", "SORT @2 STORE @", "RPUSH @ 3", "LRANGE @ 0 -1", ["1", "2", "3"]),
 ]
 

@@ -25,7 +25,10 @@ ROLE_MACHINE = "node/role/role_machine.cc"
 ROLE_STARTUP = "node/role/role_startup.cc"
 MEMBERSHIP = "node/role/membership.cc"
 SOURCE_GUARD = "node/role/source_guard.cc"
+CELL_MERGE = "node/sites/cell_merge.cc"
 KEY_EDITOR = "node/sites/key_editor.cc"
+KEY_MERGE = "node/sites/key_merge.cc"
+PRUNING = "node/sites/pruning.cc"
 ROUNDS = "node/sites/rounds.cc"
 SITE_EXCHANGE = "node/sites/exchange.cc"
 SITE_MACHINE = "node/sites/site_machine.cc"
@@ -173,31 +176,46 @@ MUTATIONS = [
              "if (node->info.role && !node->affiliation.is_stranger()) return", "if (node->info.role) return"),
 
     # Sites merge their writes.
-    Mutation("wall-clock", SITES, KEY_EDITOR, "Stamp{context_.state.clock.issue(wall_),",
-             "Stamp{to_hybrid(wall_) + context_.state.clock.issue(wall_) % 4096,"),
+    Mutation("wall-clock", SITES, KEY_EDITOR, "Stamp{issue_time(),", "Stamp{to_hybrid(wall_) + issue_time() % 4096,"),
     Mutation("same-writer", SITES, KEY_EDITOR, "tally(context_.state.round, context_.writer)",
              "tally(context_.state.round, context_.state.name[0])"),
-    Mutation("no-clear-at-creation", SITES, KEY_EDITOR, "!= 0) evict();", "!= 0) {}"),
-    Mutation("creation-deletes", SITES, KEY_EDITOR, "!= 0) evict();", "!= 0) clear();"),
+    Mutation("no-clear-at-creation", SITES, KEY_EDITOR, "!= 0) discard();", "!= 0) {}"),
+    Mutation("creation-deletes", SITES, KEY_EDITOR, "!= 0) discard();", "!= 0) clear();"),
     Mutation("new-type-reuses-a-clear", SITE_SCENARIOS, KEY_EDITOR, "header_.types_written & ~bit_of(type)", "0"),
     Mutation("expiry-dies-with-key", SITES, KEY_EDITOR, "if (!changed_) return;",
              "if (!changed_) return;\nif (!store_.type()) header_.expiry.reset();"),
     Mutation("no-cancel", SITES, "node/sites/metadata.cc", "tally.cancelled = tally.made;", "(void)tally;"),
-    Mutation("cancel-all", SITES, KEY_EDITOR, "merged.push_back(tally);",
+    Mutation("cancel-all", SITES, CELL_MERGE, "merged.push_back(tally);",
              "if (tally.cancelled.count > 0) tally.cancelled = tally.made;\nmerged.push_back(tally);"),
     Mutation("float-order", SITES, KEY_EDITOR, "*total(metadata.base, metadata.tallies);",
              "*total(store_.value(cell), std::vector{Tally{.made = {1, amount}}});"),
     Mutation("split-clear", SITE_SCENARIOS, KEY_EDITOR, "changed_ = parts_.whole = true;", "changed_ = true;"),
-    Mutation("evicted-cell-is-sent-late", SITE_SCENARIOS, "node/sites/outbox.cc", "metadata.evicted ||", ""),
-    Mutation("eviction-is-not-relayed", SITE_SCENARIOS, KEY_EDITOR, " || theirs.metadata.evicted", ""),
+    Mutation("evicted-cell-is-sent-late", SITE_SCENARIOS, "node/sites/outbox.cc", "metadata.cleared ||", ""),
+    Mutation("eviction-is-not-relayed", SITE_SCENARIOS, CELL_MERGE, " || theirs_.cleared", ""),
     Mutation("stale-clear-index", SITES, KEY_EDITOR, "context_.clears.changed(key_, cell);", ""),
     Mutation("no-relay", SITES, KEY_EDITOR, "if (outbox != source_)", "if (source_ == nullptr)"),
     Mutation("no-resend", SITES, "node/sites/outbox.cc", "std::exchange(needs_scan_, false);", "needs_scan_ = false;"),
+    # A removal takes only what its site has seen, and a concurrent write cancels an eviction.
+    Mutation("del-removes-unseen-elements", SITES, KEY_EDITOR, "Clear{previous.time, std::max(stamp().time,",
+             "Clear{stamp().time - 1, std::max(stamp().time,"),
+    Mutation("removal-wins-by-the-clock", SITES, CELL_MERGE, "!each.removes || input_.type <= CellType::json", "true"),
+    Mutation("write-does-not-cancel-an-eviction", SITES, KEY_MERGE, "return written_cells > ended_cells;", "return false;"),
+    Mutation("old-values-are-not-restored", SITES, KEY_MERGE, "if (merge.evicts && merge.restores) restore_old_values();", ""),
+    Mutation("restoration-undoes-a-removal", SITES, CELL_MERGE, "if (put.restores || put.stamp", "if (true || put.stamp"),
+    # Survivors prune their metadata, and nothing that they have removed returns.
+    Mutation("survivor-never-prunes", SITE_SCENARIOS, PRUNING, "prunes ? Verdict::prune : Verdict::keep", "Verdict::keep"),
+    Mutation("old-removals-are-pruned", SITES, PRUNING, "metadata.outage != site_.edits.outage || ", ""),
+    Mutation("pruned-put-returns", SITES, CELL_MERGE, "input_.state.has_received(put.stamp.writer, put.stamp.time)", "false"),
+    Mutation("pruned-increment-returns", SITES, CELL_MERGE, "input_.state.has_received(tally.writer, tally.made.count)", "false"),
+    # Sites relay only around a failed site link, and use version 2 only with each other.
+    Mutation("relaying-does-not-resend", SITES, SITE_MACHINE, "peer.link->exchange->resend();", "{}"),
+    Mutation("direct-writes-overtake", SITES, SITE_EXCHANGE, "if (waits_for_earlier_writes(packet)) return {false};", ""),
+    Mutation("version-2-begins-early", SITES, "node/sites/merge_version.cc", "all_allow ? 2 : 1", "2"),
     # Sites drop metadata once nothing concurrent can arrive.
     Mutation("forget-early", SITES, "node/sites/site_state.cc", "highest_round - kRoundsKept;", "highest_round - 2;"),
     Mutation("never-forget", SITES, "node/sites/metadata_sweep.cc", "store.open(key).set_header({});",
              "if (store.open(key).type()) store.open(key).set_header({});"),
-    Mutation("merge-forgotten", SITES, KEY_EDITOR, "return round > horizon_;", "return true;"),
+    Mutation("merge-forgotten", SITES, CELL_MERGE, "if (tally.round <= horizon_) continue;", ""),
     Mutation("own-horizon", SITES, SITE_EXCHANGE, "site_.rounds.learn_round(packet.highest_round);",
              "const std::shared_ptr<void> at_return(nullptr, [&](void*) { site_.rounds.learn_round(packet.highest_round); });"),
     Mutation("take-stale-packets", SITE_SCENARIOS, SITE_EXCHANGE, "if (overtaken) return {};", ""),

@@ -39,6 +39,13 @@ void hgetdel(Call& call) {
   const auto edited = edit_hash(call, key, *fields, IfAbsent::leave, [&](HashObject& hash) {
     answered = true;
     if (!reserve_values(call, hash, *fields)) return changes.count();
+    if (call.cells != nullptr) {
+      std::vector<std::string_view> present;
+      for (size_t i = 0; i < fields->count; ++i) {
+        if (hash.contains(fields->at(call, i), call.keys.hidden_before_ms())) present.push_back(fields->at(call, i));
+      }
+      call.cells->remove(key, CellType::hash, present);
+    }
     call.reply.array(fields->count);
     HashObject::Scratch scratch;
     for (size_t i = 0; i < fields->count; ++i) {
@@ -47,7 +54,6 @@ void hgetdel(Call& call) {
       value ? call.reply.bulk(*value) : call.reply.null();
       if (value && hash.erase(field)) changes.deleted.push_back(field);
     }
-    if (call.cells != nullptr) call.cells->remove(key, CellType::hash, changes.deleted);
     return changes.count();
   });
   if (!edited) return;

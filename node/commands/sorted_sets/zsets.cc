@@ -39,6 +39,11 @@ struct AddOptions {
   bool only_greater = false, only_less = false;  // GT, LT
   bool count_changed = false;                    // CH
   bool increment = false;                        // INCR
+
+  bool allows(std::optional<double> old, double score) const {
+    if (!old) return !only_known;
+    return !only_new && !(only_less && score >= *old) && !(only_greater && score <= *old);
+  }
 };
 
 // What became of the elements.
@@ -46,7 +51,6 @@ struct AddOutcome {
   size_t added = 0, updated = 0;
   std::optional<double> score;  // of the last that was not passed over
   bool not_a_number = false;
-  std::vector<std::string_view> assigned;  // only at a site; includes members that already had their score
 };
 
 // Returns the score to store instead of `sum`, because a site may round differently.
@@ -56,6 +60,18 @@ struct AddOutcome {
   if (!total) return sum;
   call.rewrite({"ZADD", key, *total, member});
   return *parse_double(*total);
+}
+
+// Names the members that are about to be assigned, including those that already have their score.
+[[gnu::noinline]] void record_assignments(Call& call, const ZsetObject& set, std::span<const std::string_view> words,
+                                          const double* scores, const AddOptions& options) {
+  const bool is_conditional = options.only_new || options.only_known || options.only_greater || options.only_less;
+  if (!is_conditional) return call.cells->put(call.args[1], CellType::zset, words.subspan(1), 2);
+  std::vector<std::string_view> members;
+  for (size_t i = 0; i < words.size() / 2; ++i) {
+    if (options.allows(set.score(words[i * 2 + 1]), scores[i])) members.push_back(words[i * 2 + 1]);
+  }
+  call.cells->put(call.args[1], CellType::zset, members, 1);
 }
 
 void add_one(Call& call, ZsetObject& set, std::string_view member, double score, const AddOptions& options,
@@ -72,7 +88,6 @@ void add_one(Call& call, ZsetObject& set, std::string_view member, double score,
       if ((options.only_less && now >= *old) || (options.only_greater && now <= *old)) return std::nullopt;
     }
     if (call.cells != nullptr && options.increment) now = record_increment(call, member, score, now);
-    if (call.cells != nullptr && !options.increment) outcome.assigned.push_back(member);
     outcome.score = now;
     return now;
   };
@@ -127,8 +142,8 @@ void add(Call& call, size_t at, const AddOptions& options) {
   const auto absent = options.only_known ? IfAbsent::leave : IfAbsent::create;
   const Edited edited = edit_object<ZsetObject>(call, call.args[1], absent, [&](ZsetObject& set) {
     if (count > 1) set.prefetch(words.subspan(1), 2);
+    if (call.cells != nullptr && !options.increment) record_assignments(call, set, words, scores, options);
     for (size_t i = 0; i < count; ++i) add_one(call, set, words[i * 2 + 1], scores[i], options, limits, outcome);
-    if (call.cells != nullptr) call.cells->put(call.args[1], CellType::zset, outcome.assigned, 1);
     return outcome.added + outcome.updated;
   });
   if (!edited) return;

@@ -38,6 +38,15 @@ void SiteConnections::adopt(server::Session& session, std::string_view greeting)
 void SiteConnections::deliver(sites::SiteMachine& machine) {
   deliver_greetings(machine);
   for (auto& [id, dialed] : dialed_) deliver_messages(machine, id, dialed);
+  // The packets of two peers can take turns waiting for each other.
+  constexpr int kMostPasses = 8;
+  for (int pass = 0; pass < kMostPasses; ++pass) {
+    const auto next = std::ranges::find_if(dialed_, [&](const auto& each) { return machine.can_continue(each.first); });
+    if (next == dialed_.end()) break;
+    next->second.retry_at = {};
+    deliver_messages(machine, next->first, next->second);
+    wake_();
+  }
   report_lost_callers(machine);
   std::erase_if(dialed_, [](const auto& entry) { return entry.second.closed; });
 }

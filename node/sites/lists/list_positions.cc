@@ -141,7 +141,8 @@ void ListPositions::record(sites::KeyEditor& editor, Key key, const ListWrite& w
     record.size = list.values->size();
     const auto put = [&](std::string_view position) { editor.put({sites::CellType::list, position}); };
     if (write.replaced) list.positions.for_each(std::array{ListRange{*write.replaced, 1}}, put);
-    list.positions.for_each(write.removed, put);
+    list.positions.for_each(write.removed,
+                            [&](std::string_view position) { editor.remove({sites::CellType::list, position}); });
   }
   for (const ListRange& range : write.removed) {
     if (range.count > 0) splice_ending_at(record.splices, range.start).removed += range.count;

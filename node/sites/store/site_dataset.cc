@@ -190,8 +190,11 @@ void SiteDataset::evicting(int db, std::string_view key) {
 }
 
 void SiteDataset::end_removals() {
-  if (!std::exchange(has_evicted_, false)) return;
-  // The caller flushes the effects, because evictions do not belong to the request that needed the room.
+  if (std::exchange(has_evicted_, false)) record_removals();
+}
+
+// The caller flushes the effects, because these removals do not belong to the request that caused them.
+void SiteDataset::record_removals() {
   node_.effects().hold();
   machine_->end_transaction();
   node_.effects().release();
@@ -200,7 +203,14 @@ void SiteDataset::end_removals() {
 // --- Expired keys.
 
 int64_t SiteDataset::kept_from_ms() const {
-  return records_changes() ? to_unix_ms(sites::to_wall(state_.settled_time)) : INT64_MIN;
+  if (!records_changes()) return INT64_MIN;
+  return frees_expired() ? INT64_MAX : to_unix_ms(sites::to_wall(state_.settled_time));
+}
+
+// Even healthy rounds keep expired keys for seconds, which can be many times the live data.
+bool SiteDataset::frees_expired() const {
+  const uint64_t maxmemory = node_.config().max_memory_bytes;
+  return machine_->frees_expired(maxmemory != 0 && node_.process().used_memory() > maxmemory / 4 * 3);
 }
 
 void SiteDataset::passed_over(int64_t expires_ms) { parts().store.await_expiry(expires_ms); }
@@ -208,8 +218,13 @@ void SiteDataset::passed_over(int64_t expires_ms) { parts().store.await_expiry(e
 bool SiteDataset::releases(int db, const Entry& entry) {
   if (!records_changes()) return false;
   if (!machine_->may_remove_expired({db, entry.key()}, *entry.expires_at())) {
-    passed_over(to_unix_ms(*entry.expires_at()));
-    return false;
+    if (!frees_expired()) {
+      passed_over(to_unix_ms(*entry.expires_at()));
+      return false;
+    }
+    machine_->free_expired({db, entry.key()});
+    record_removals();
+    return true;
   }
   // A replica drops its site state after a deletion without a state record, and even a read can cause this deletion.
   if (!node_.effects().has_record()) push_record(sites::StateRecordWriter().finish(state_));
@@ -218,7 +233,7 @@ bool SiteDataset::releases(int db, const Entry& entry) {
 
 // Other sites still have the expired value, and the write that follows must not revive it there.
 void SiteDataset::replacing(int db, std::string_view key) {
-  if (machine_ != nullptr) machine_->edit({db, key}).evict();
+  if (machine_ != nullptr) machine_->edit({db, key}).discard();
 }
 
 }  // namespace holdfast::node

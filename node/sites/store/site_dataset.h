@@ -81,6 +81,8 @@ class SiteDataset final : public SiteData, private ExpiryGuard {
   struct Parts;
   Parts& parts();
   void push_record(std::string_view record);
+  void record_removals();
+  bool frees_expired() const;
 
   // --- ExpiryGuard. These use the store, so the keyspace must not be used while a KeyEditor is open.
   int64_t kept_from_ms() const override;

@@ -102,7 +102,7 @@ void CellRecorder::put(std::string_view key, CellType type, Names names, size_t 
 void CellRecorder::remove(std::string_view key, CellType type, Names names) {
   if (names.empty() || has_other_type(find(key), type)) return;
   sites::KeyEditor editor = dataset_.machine()->edit(name(key));
-  for (const std::string_view element : names) editor.put({type, element});
+  for (const std::string_view element : names) editor.remove({type, element});
 }
 
 void CellRecorder::edit_list(std::string_view key, const ListWrite& write) {
@@ -143,7 +143,8 @@ void CellRecorder::expired(int, std::string_view) { expiring_ = watches_keys(); 
 
 void CellRecorder::before_change(int db, std::string_view key, const Entry* before) {
   if (expiring_ || is_named({db, key})) return;
-  unnamed_.push_back({sites::OwnedKey(sites::Key{db, key}), before == nullptr ? std::nullopt : before->expires_at()});
+  unnamed_.push_back({sites::OwnedKey(sites::Key{db, key}), before == nullptr ? std::nullopt : before->expires_at(),
+                      before != nullptr});
 }
 
 void CellRecorder::touched(int db, std::string_view key) {
@@ -175,6 +176,7 @@ void CellRecorder::rewrite(const UnnamedKey& unnamed) {
   std::vector<sites::OwnedCell> cells;
   if (entry != nullptr && !is_list) cells = dataset_.store().open(key).cells();
   sites::KeyEditor editor = dataset_.machine()->edit(key);
+  editor.opened_late(unnamed.existed);
   editor.clear();
   if (entry != nullptr) {
     editor.set_expiry(entry->expires_at());

@@ -28,6 +28,7 @@ class CellRecorder final : private CellWrites, private KeyspaceObserver {
   struct UnnamedKey {
     sites::OwnedKey key;
     std::optional<WallTime> old_expiry;
+    bool existed = false;
     bool changed = false;
   };
 

@@ -27,8 +27,8 @@ void run_any_command(Primary& primary, Key key, CellType type) {
   const uint64_t choice = world.random().below(100);
   Command command(primary, key);
   const StoredValue* old = command.visible();
-  if (choice < 3) {
-    command.evict();
+  if (choice < 4) {
+    if (old != nullptr) command.evict();
   } else if (choice < 10) {
     command.remove();
   } else if (choice < 25) {
@@ -82,6 +82,24 @@ void keep_session_alive(Primary& primary) {
   command.expire(Millis(1500));
 }
 
+// A worker takes all events, as with MULTI, LRANGE, DEL and EXEC.
+void use_buffer(Primary& primary) {
+  Command command(primary, {0, "buffer"});
+  if (primary.world.chance(0.25)) return command.remove();
+  command.open(CellType::list);
+  command.push(ListEnd::tail, fmt::format("event{}", primary.world.oracle.size()));
+}
+
+// A cached hash is used at every site, and evicted at any.
+void use_cart(Primary& primary) {
+  World& world = primary.world;
+  Command command(primary, {0, "cart"});
+  if (command.visible() != nullptr && world.chance(0.15)) return command.evict();
+  if (command.visible() != nullptr && world.chance(0.3)) return command.expire(std::nullopt);
+  command.open(CellType::hash);
+  command.put({CellType::hash, world.pick({"v", "w", "x", "y", "z"})}, std::to_string(world.oracle.size()));
+}
+
 void transfer(Primary& primary) {
   primary.begin_transaction();
   for (const Key key : {kDebitKey, kCreditKey}) {
@@ -121,25 +139,31 @@ const StoredValue* Command::visible() const {
 size_t Command::note(Write write) {
   World& world = primary_.world;
   if (world.traced()) {
-    constexpr const char* kKinds[] = {"put", "add", "clear", "expire"};
-    world.note("{} writes {}: {} at {} in round {}, leaving {}", primary_.label, key_.name,
-               kKinds[static_cast<int>(write.kind)], write.stamp.time, primary_.data.state.round,
+    constexpr const char* kKinds[] = {"put", "add", "clear", "expire", "evict"};
+    world.note("{} writes {}: {} {} at {} in round {} of version {}, leaving {}", primary_.label, key_.name,
+               kKinds[static_cast<int>(write.kind)], write.cell.type == CellType::list ? "" : write.cell.name,
+               write.stamp.time, primary_.data.state.round, primary_.data.state.merge_version,
                describe(primary_.data.store.find(key_)));
   }
+  write.by_time = !has_version_2();
   return primary_.note_client_write(key_, std::move(write));
 }
 
-// Recently written cells are removed by puts, which also win over earlier puts that have not arrived.
-void Command::note_eviction() {
+// Merge version 1 removes recently written cells by puts, which also win over earlier puts that have not arrived.
+void Command::note_discard() {
   for (const auto& [cell, metadata] : unsettled_cells(primary_.data, key_)) {
-    if (store_.value(cell)) note({Write::Kind::put, editor_->stamp(), cell});
+    if (!has_version_2() && store_.value(cell)) note({Write::Kind::put, editor_->stamp(), cell});
   }
   note({Write::Kind::clear});
 }
 
 bool Command::open(CellType type) {
   if (const StoredValue* value = visible()) return value->type == type;
-  if (store_.type() || !load_header(store_.header(), primary_.data.state.horizon()).clear) note_eviction();
+  // A key that is created after an eviction leaves that eviction open to cancellation.
+  const KeyHeader header = load_header(store_.header(), primary_.data.state.horizon());
+  const bool follows_eviction = header.eviction && header.eviction->time > header.clear.value_or(Clear()).repetition;
+  const bool discards = follows_eviction ? header.expiry && now_ > *header.expiry : !header.clear;
+  if (store_.type() || discards || (header.types_written & ~bit_of(type)) != 0) note_discard();
   editor_->create(type);
   if (store_.type()) store_.remove_key();
   note({Write::Kind::expire, editor_->stamp()});
@@ -147,7 +171,7 @@ bool Command::open(CellType type) {
 }
 
 void Command::put(Cell cell, const std::optional<std::string>& value) {
-  editor_->put(cell);
+  value ? editor_->put(cell) : editor_->remove(cell);
   value ? store_.set_value(cell, *value) : store_.remove_value(cell);
   note({Write::Kind::put, editor_->stamp(), OwnedCell(cell), value});
 }
@@ -178,14 +202,22 @@ void Command::expire(std::optional<Millis> after) {
 
 void Command::remove() {
   const Stamp stamp = editor_->stamp();
+  const CellType type = store_.type().value_or(CellType::string);
   editor_->clear();
   if (store_.type()) store_.remove_key();
-  note({Write::Kind::clear, stamp});
+  note({Write::Kind::clear, has_version_2() ? Stamp() : stamp});
+  if (has_version_2() && type <= CellType::json) note({Write::Kind::put, stamp});
 }
 
 void Command::evict() {
-  note_eviction();
+  has_version_2() ? void(note({Write::Kind::evict})) : note_discard();
   editor_->evict();
+  if (store_.type()) store_.remove_key();
+}
+
+void Command::discard() {
+  note_discard();
+  editor_->discard();
   if (store_.type()) store_.remove_key();
 }
 
@@ -214,6 +246,10 @@ void run_command(Primary& primary, Workload workload) {
       return use_queue(primary);
     case Workload::rate_limit:
       return count_hit(primary);
+    case Workload::buffer:
+      return use_buffer(primary);
+    case Workload::cart:
+      return use_cart(primary);
     case Workload::score:
       return raise_score(primary);
     case Workload::session:

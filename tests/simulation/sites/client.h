@@ -30,10 +30,12 @@ class Command {
   void expire(std::optional<Millis> after);
   void remove();
   void evict();
+  void discard();
 
  private:
   size_t note(Write write);
-  void note_eviction();
+  void note_discard();
+  bool has_version_2() const { return primary_.data.state.merge_version >= 2; }
 
   Primary& primary_;
   const Key key_;
@@ -54,9 +56,11 @@ enum class Workload : uint8_t {
   rate_limit,
   score,
   session,
-  transfer
+  transfer,
+  buffer,
+  cart
 };
-inline constexpr uint64_t kWorkloads = 12;
+inline constexpr uint64_t kWorkloads = 14;
 
 void run_command(Primary& primary, Workload workload);
 // SET, which also works without a site state.

@@ -25,6 +25,13 @@ class RandomHistory : public World {
     if (settings.strict) workloads_[0] = Workload::counter;
     if (chance(0.7)) configure([](SiteOptions& options) { options.max_clock_skew = Seconds(100); });
     if (chance(0.7)) configure([](SiteOptions& options) { options.start_timeout = Millis(200); });
+    memory_is_short = chance(0.2);
+    if (chance(0.25)) {
+      for (Site& site : sites) {
+        if (chance(0.6)) site.options.protocol_version = site.options.merge_version = 1;
+      }
+      configure([](SiteOptions&) {});
+    }
     ModelPrimary& first = at(any_site());
     set_string(first, {0, "string"}, "7");
     first.replicate();
@@ -55,7 +62,9 @@ class RandomHistory : public World {
     // Long steps let the timeouts expire.
     const int longest_step = pick({60, 150, 150, 600});
     for (Site& site : sites) site.skew = between(founded_ ? -most_skew_ : 0, founded_ ? most_skew_ : 0);
+    if (founded_ && chance(0.3)) lose_site(any_site());
     for (int step = 0; step < steps && !failed(); ++step) {
+      if (founded_ && chance(0.02)) change_version(any_site());
       if (step < 2 || chance(fault_rate)) inject_fault();
       run_for(between(1, longest_step));
       for (ModelPrimary* primary : processes()) run_process(*primary, load);
@@ -67,6 +76,31 @@ class RandomHistory : public World {
 
   void correct_eviction() {
     for (int site = 0; site < settings.sites; ++site) set_eviction(site, {});
+  }
+
+  // The others notice this immediately, so that the period has time for pruning.
+  void lose_site(int site) {
+    note("{} is lost", site_name(site));
+    for (int peer = 0; peer < settings.sites; ++peer) partition(site, peer);
+    for (auto& [id, connection] : connections) {
+      if (connection.from == site || connection.to == site) reset(connection);
+    }
+  }
+
+  // A site of 0.5.0 is upgraded with its unmerged writes. An upgraded one may prepare for a rollback, and give that up.
+  void change_version(int site) {
+    SiteOptions& options = sites[site].options;
+    if (options.protocol_version < 2) {
+      note("{} is upgraded", site_name(site));
+      options.protocol_version = options.merge_version = 2;
+      at(site).replica_absent = false;
+      at(site).replicate();
+      restart(site, at(site).replica);
+    } else if (options.merge_version < 2 || chance(0.1)) {
+      options.merge_version = 3 - options.merge_version;
+      note("{} allows merge version {}", site_name(site), options.merge_version);
+      at(site).machine->configure(options);
+    }
   }
 
   void run_process(ModelPrimary& primary, double load) {

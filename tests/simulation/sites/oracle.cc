@@ -1,7 +1,8 @@
 #include "tests/simulation/sites/oracle.h"
 
 #include <algorithm>
-#include <cmath>
+#include <iterator>
+#include <ranges>
 
 #include "common/base/text.h"
 
@@ -9,10 +10,12 @@ namespace holdfast::simulation::sites {
 
 namespace {
 
-bool is_close(std::string_view a, std::string_view b) {
-  if (a == b) return true;
-  const auto x = parse_double(a), y = parse_double(b);
-  return x && y && std::abs(*x - *y) < 1e-6;
+using Kind = Write::Kind;
+
+std::optional<std::string_view> value_of(const StoredValue* value, Cell cell) {
+  if (value == nullptr || value->type != cell.type) return std::nullopt;
+  const auto found = value->cells.find(cell.name);
+  return found == value->cells.end() ? std::nullopt : std::optional<std::string_view>(found->second);
 }
 
 std::string describe_cell(Cell cell, std::string_view value) {
@@ -75,57 +78,153 @@ bool Oracle::is_causal(const Writes& arrived, const Writes& known) const {
   return true;
 }
 
-Result<Oracle::Promise> Oracle::promised(const History& history, const Writes& known) const {
-  Promise promise;
-  HybridTime cleared_up_to = 0;
-  Writes cleared;
-  std::map<OwnedCell, size_t> last_put;
-  std::map<OwnedCell, Writes> overwritten;
-  for (const size_t number : history.writes) {
-    if (!known[number]) continue;
+void Oracle::note_pruning(Key key, const std::vector<OwnedCell>& cells, const Writes& known, const Writes& safe) {
+  History& history = keys_.at(OwnedKey(key));
+  for (const OwnedCell& cell : cells) {
+    history.pruned |= cell.type == CellType::string;
+    const auto found = history.of_cell.find(cell);
+    if (found != history.of_cell.end() && !includes(safe, known & (found->second | history.of_header)))
+      history.unchecked.insert(cell);
+  }
+}
+
+std::vector<size_t> Oracle::known_of(const History& history, const Writes& wanted) const {
+  std::vector<size_t> found;
+  std::ranges::copy_if(history.writes, std::back_inserter(found), [&](size_t number) { return wanted[number]; });
+  return found;
+}
+
+Oracle::Removals Oracle::removals_of(const History& history, const Writes& known) const {
+  Removals removals;
+  for (const size_t number : known_of(history, known)) {
     const Write& write = writes_[number];
-    if (write.kind == Write::Kind::clear) {
-      cleared_up_to = write.stamp.time;
-      cleared |= write.seen;
-    } else if (write.kind == Write::Kind::expire) {
-      promise.expiry = write.expiry;
-    } else if (write.kind == Write::Kind::put) {
-      overwritten[write.cell] |= write.seen;
-      if (overwritten[write.cell][number]) return fail("a write wins over one that had seen it");
-      last_put[write.cell] = number;
-    }
+    if (write.kind == Kind::put && write.cell.type == CellType::string && !write.value)
+      removals.string_removed = write.stamp;
+    if (write.kind == Kind::evict) removals.evicted |= write.seen;
+    if (write.kind != Kind::clear) continue;
+    removals.up_to = write.stamp.time;
+    removals.cleared |= write.seen;
   }
-  for (const auto& [cell, number] : last_put) {
+  return removals;
+}
+
+bool Oracle::Promise::allows(std::optional<std::string_view> value) const {
+  constexpr double kRounding = 1e-6;
+  return std::ranges::any_of(bases, [&](const std::optional<std::string>& base) {
+    const std::optional<double> start = parse_double(base.value_or("0"));
+    if (base == value && (!must_add || !start)) return true;
+    const std::optional<double> number = value ? parse_double(*value) : std::nullopt;
+    return may_add && start && number && *number > *start + least - kRounding && *number < *start + most + kRounding;
+  });
+}
+
+Result<Oracle::Promise> Oracle::promised(const History& history, Cell cell, const Writes& known) const {
+  const Removals removals = removals_of(history, known);
+  const std::vector<size_t> writes = known_of(history, known & history.of_cell.find(cell)->second);
+  const bool is_element = cell.type > CellType::json;
+  Promise promise;
+  Writes later, overwritten, may_return;
+  bool decided = false, may_have_lost = false;
+  for (const size_t number : writes | std::views::reverse) {
     const Write& put = writes_[number];
-    if (put.value && put.stamp.time > cleared_up_to && !cleared[number]) promise.cells[cell] = *put.value;
+    if (put.kind != Kind::put) continue;
+    if (cell.type == CellType::json) may_have_lost |= put.stamp < removals.string_removed;
+    const bool is_gone = decided || removals.cleared[number] || put.stamp.time <= removals.up_to;
+    if (!is_gone && (!overwritten[number] || may_return[number]) && (put.value || !is_element)) {
+      promise.bases.push_back(put.value);
+      decided = !removals.evicted[number] && !overwritten[number] && !may_have_lost && (put.value || !history.pruned);
+      promise.certain_puts.set(number, decided);
+    }
+    // If this put has met an earlier one at some site, it has replaced that one there, whatever became of it later.
+    may_have_lost |= put.value || !is_element || put.by_time;
+    if (put.by_time && !decided && !removals.evicted[number]) {
+      promise.bases.emplace_back();
+      decided = true;
+    }
+    // A collection is restored whole, so it gets the old value of an element whose new one was evicted.
+    if (put.value && is_element && removals.evicted[number]) may_return |= put.seen;
+    overwritten |= put.seen;
+    if ((put.seen & later).any()) return fail("a write wins over one that had seen it");
+    later.set(number);
   }
-  for (const size_t number : history.writes) {
+  if (!decided) promise.bases.emplace_back();
+  for (const size_t number : writes) {
     const Write& add = writes_[number];
-    if (add.kind != Write::Kind::add || !known[number] || cleared[number] || overwritten[add.cell][number]) continue;
-    std::string& text = promise.cells.try_emplace(add.cell, "0").first->second;
-    if (const auto value = parse_double(text)) text = fmt::to_string(*value + add.amount);
+    if (add.kind != Kind::add || removals.cleared[number] || (overwritten[number] && !may_return[number])) continue;
+    const bool counts = !removals.evicted[number];
+    promise.least += counts ? add.amount : std::min(add.amount, 0.0);
+    promise.most += counts ? add.amount : std::max(add.amount, 0.0);
+    promise.must_add |= counts;
+    promise.may_add = true;
   }
   return promise;
 }
 
+Result<> Oracle::check_key(Key key, const History& history, const StoredValue* value, const Writes& known,
+                           WallTime now) const {
+  std::vector<std::optional<WallTime>> expiries{std::nullopt};
+  for (const size_t number : known_of(history, known & history.of_header)) {
+    if (writes_[number].kind != Kind::expire) continue;
+    if (!history.pruned) expiries.clear();
+    expiries.push_back(writes_[number].expiry);
+  }
+  if (value != nullptr && std::ranges::count(expiries, value->expiry) == 0 && !value->is_expired(now)) {
+    return fail("key '{}' is {}, but should be {}", key.name, describe(value), describe_expiry(expiries.back()));
+  }
+  if (value != nullptr && value->is_expired(now)) value = nullptr;
+  if (value == nullptr && std::ranges::any_of(expiries, [&](auto expiry) { return expiry && now > *expiry; }))
+    return {};
+  for (const auto& [cell, writes] : history.of_cell) {
+    const auto promise = promised(history, cell, known);
+    if (!promise) return std::unexpected(promise.error());
+    if (promise->allows(value_of(value, cell)) || history.unchecked.contains(cell)) continue;
+    std::string wanted;
+    for (const auto& base : promise->bases) wanted += describe_cell(cell, base.value_or("(missing)"));
+    return fail("key '{}' is {}, but should have one of {}plus {} to {}", key.name, describe(value), wanted,
+                promise->least, promise->most);
+  }
+  return {};
+}
+
 Result<> Oracle::check(MemoryStore& store, const Writes& known, WallTime now) const {
   for (const auto& [key, history] : keys_) {
-    auto promise = promised(history, known);
-    if (!promise) return std::unexpected(promise.error());
-    if (promise->expiry && now > *promise->expiry) promise->cells.clear();
-    const StoredValue* value = store.find(key);
-    const auto same_cell = [&](const auto& wanted, const auto& stored) {
-      return Cell(wanted.first) == Cell{value->type, stored.first} && is_close(wanted.second, stored.second);
-    };
-    if (value == nullptr || value->is_expired(now)) {
-      if (promise->cells.empty()) continue;
-    } else if (value->expiry == promise->expiry && std::ranges::equal(promise->cells, value->cells, same_cell)) {
-      continue;
+    if (auto checked = check_key(key, history, store.find(key), known, now); !checked) return checked;
+  }
+  return {};
+}
+
+// These are the last change of the expiry and, unless the key has had one, the puts that are certain to be still there.
+std::vector<size_t> Oracle::cancelling_writes(const History& history, const Writes& known) const {
+  std::vector<size_t> found;
+  bool has_had_expiry = false;
+  for (const size_t number : known_of(history, known & history.of_header)) {
+    if (writes_[number].kind != Kind::expire) continue;
+    has_had_expiry |= writes_[number].expiry.has_value();
+    found = {number};
+  }
+  for (const auto& [cell, writes] : history.of_cell) {
+    const auto promise = promised(history, cell, known);
+    if (promise && !has_had_expiry)
+      std::ranges::copy(known_of(history, promise->certain_puts), std::back_inserter(found));
+  }
+  std::erase_if(found, [evicted = removals_of(history, known).evicted](size_t number) { return evicted[number]; });
+  return found;
+}
+
+Result<> Oracle::check_restorations(MemoryStore& store, const Writes& known, WallTime now) const {
+  for (const auto& [key, history] : keys_) {
+    for (const size_t number : history.pruned ? std::vector<size_t>() : cancelling_writes(history, known)) {
+      const Write& write = writes_[number];
+      const auto is_clear = [&](size_t other) { return writes_[other].kind == Kind::clear; };
+      const Writes unseen = known & ~write.seen;
+      if ((write.expiry && now > *write.expiry) || std::ranges::any_of(known_of(history, unseen), is_clear)) continue;
+      for (const auto& [cell, writes] : history.of_cell) {
+        const auto then = promised(history, cell, write.seen);
+        const bool had_value = then && then->certain_puts.any() && !then->allows(std::nullopt);
+        if (had_value && (writes & unseen).none() && !value_of(store.find(key), cell))
+          return fail("an eviction has left only a part of key '{}': {}", key.name, describe(store.find(key)));
+      }
     }
-    std::string wanted;
-    for (const auto& [cell, text] : promise->cells) wanted += describe_cell(cell, text);
-    return fail("key '{}' is {}, but should be {}{}", key.name, describe(value), wanted,
-                describe_expiry(promise->expiry));
   }
   return {};
 }

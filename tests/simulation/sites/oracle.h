@@ -1,9 +1,16 @@
-// Computes what a site must contain from the list of all writes. It has no metadata or rounds, and forgets nothing.
+// Checks what a site contains against the list of all writes. It has no metadata or rounds, and forgets nothing.
+//
+// Its rules are those that an application would state:
+//   - What a client has overwritten or removed does not return.
+//   - A put or increment that no removal has seen is still there, unless a later concurrent put has replaced it.
+//   - An eviction leaves what it has not seen. If there is such a write, the key keeps everything that this write had seen.
+//   - A string's deletion, and every put or DEL of merge version 1, also removes what is earlier by the clock.
 #pragma once
 
 #include <bitset>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,7 +26,7 @@ using Writes = std::bitset<kMaxWrites>;
 inline bool includes(const Writes& all, const Writes& some) { return (all & some) == some; }
 
 struct Write {
-  enum class Kind : uint8_t { put, add, clear, expire };
+  enum class Kind : uint8_t { put, add, clear, expire, evict };
 
   Kind kind;
   Stamp stamp;  // A clear with time 0 removes only what it has seen.
@@ -28,6 +35,7 @@ struct Write {
   double amount = 0;
   std::optional<WallTime> expiry;
   Writes seen;
+  bool by_time = false;  // It is a put of merge version 1.
 };
 
 class Oracle {
@@ -42,20 +50,43 @@ class Oracle {
   Writes conveyed_by(const KeyChange& change) const;
   // Returns whether every write in `arrived` has seen only writes in `known`.
   bool is_causal(const Writes& arrived, const Writes& known) const;
+  // A site that knows these writes has pruned these cells. The string's cell stands for the header, without which a write
+  // that was overridden by the clock may win after all. Only the `safe` writes are certain to outlast that site's primary.
+  void note_pruning(Key key, const std::vector<OwnedCell>& cells, const Writes& known, const Writes& safe);
   Result<> check(MemoryStore& store, const Writes& known, WallTime now) const;
+  // Checks that cancelled evictions have left whole keys. That requires that the sites have settled, and lost no write.
+  Result<> check_restorations(MemoryStore& store, const Writes& known, WallTime now) const;
 
  private:
   struct History {
     std::vector<size_t> writes;  // ordered by their stamps
     Writes of_header;
     std::map<OwnedCell, Writes, std::less<>> of_cell;
+    bool pruned = false;
+    // A pruned removal is not sent on new site links, so it is lost with its site even if later writes had arrived.
+    std::set<OwnedCell, std::less<>> unchecked;
+  };
+  // What the known clears and evictions of a key have taken.
+  struct Removals {
+    HybridTime up_to = 0;
+    Stamp string_removed;  // which may have been a DEL
+    Writes cleared, evicted;
   };
   struct Promise {
-    std::map<OwnedCell, std::string> cells;
-    std::optional<WallTime> expiry;
+    std::vector<std::optional<std::string>> bases;  // one of which the increments are added to
+    Writes certain_puts;
+    double least = 0, most = 0;  // the sum of the increments
+    bool must_add = false, may_add = false;
+
+    bool allows(std::optional<std::string_view> value) const;
   };
 
-  Result<Promise> promised(const History& history, const Writes& known) const;
+  std::vector<size_t> known_of(const History& history, const Writes& wanted) const;
+  Removals removals_of(const History& history, const Writes& known) const;
+  Result<Promise> promised(const History& history, Cell cell, const Writes& known) const;
+  Result<> check_key(Key key, const History& history, const StoredValue* value, const Writes& known,
+                     WallTime now) const;
+  std::vector<size_t> cancelling_writes(const History& history, const Writes& known) const;
 
   std::vector<Write> writes_;
   std::map<OwnedKey, History, std::less<>> keys_;

@@ -7,17 +7,35 @@ namespace holdfast::simulation::sites {
 
 namespace {
 
-// Returns the auxiliary fields of a snapshot.
-std::vector<std::string> saved_state(Dataset& data) {
-  StateRecordWriter writer;
-  writer.state_replaced();
-  std::vector<std::string> records{std::string(writer.finish(data.state))};
+std::vector<OwnedKey> keys_with_metadata(Dataset& data) {
   std::vector<OwnedKey> keys;
   uint64_t cursor = 0;
   do {
     cursor = data.store.scan_metadata(cursor, [&](Key key, std::string_view, bool) { keys.emplace_back(key); });
   } while (cursor != 0);
-  for (const OwnedKey& name : keys) {
+  return keys;
+}
+
+// Returns whether 0.5.0 could not read this.
+bool needs_version_2(const CellMetadata& metadata) {
+  const Put floor{metadata.floor};
+  return !metadata.ended.empty() || metadata.outage != 0 || (metadata.put ? *metadata.put != floor : floor != Put());
+}
+
+bool needs_version_2(Dataset& data) {
+  return data.state.needs_version_2() || std::ranges::any_of(keys_with_metadata(data), [&](Key key) {
+           return load_header(data.store.open(key).header(), data.state.horizon()).eviction ||
+                  std::ranges::any_of(unsettled_cells(data, key),
+                                      [](const auto& cell) { return needs_version_2(cell.second); });
+         });
+}
+
+// Returns the auxiliary fields of a snapshot.
+std::vector<std::string> saved_state(Dataset& data) {
+  StateRecordWriter writer;
+  writer.state_replaced();
+  std::vector<std::string> records{std::string(writer.finish(data.state))};
+  for (const OwnedKey& name : keys_with_metadata(data)) {
     KeyStore& key = data.store.open(name);
     for (const Cell cell : key.cells_with_metadata()) writer.add_cell(name, cell, key.cell_metadata(cell));
     writer.add_header(name, key.header());
@@ -66,9 +84,33 @@ void Primary::start(Takeover takeover) {
 
 void Primary::poll() {
   purge();
+  std::vector<std::pair<OwnedKey, CellList>> before;
+  if (machine->frees_expired(false)) {
+    for (const OwnedKey& key : keys_with_metadata(data))
+      before.emplace_back(key, data.store.open(key).cells_with_metadata());
+  }
   machine->poll();
+  for (const auto& [key, cells] : before) note_pruning(key, cells);
   end_event();
   Safeguards::check_after_poll(*this);
+}
+
+void Primary::note_pruning(Key key, const CellList& had_metadata) {
+  KeyStore& store = data.store.open(key);
+  std::vector<OwnedCell> pruned;
+  for (const Cell cell : had_metadata) {
+    if (store.cell_metadata(cell).empty()) pruned.emplace_back(cell);
+  }
+  if (store.header().empty()) pruned.emplace_back(kStringCell);
+  if (pruned.empty()) return;
+  ++world.outcome.prunings;
+  world.has_pruned = true;
+  world.note("{} prunes {}", label, key.name);
+  const Faults faults = world.settings.faults;
+  const Writes safe = faults == Faults::network     ? data.writes
+                      : faults == Faults::failovers ? world.replicated
+                                                    : Writes();
+  world.oracle.note_pruning(key, pruned, data.writes, safe);
 }
 
 void Primary::purge() {
@@ -79,7 +121,7 @@ void Primary::purge() {
     if (filter->may_contain(key)) outdated.push_back(key);
   }
   begin_transaction();
-  for (const OwnedKey& key : outdated) Command(*this, key).evict();
+  for (const OwnedKey& key : outdated) Command(*this, key).discard();
   end_transaction();
   machine->purged();
 }
@@ -124,11 +166,19 @@ void Primary::end_transaction() {
 void Primary::clean_up(int steps) {
   if (!machine->tracks_writes() || !can_write()) return;
   for (int left = steps; left > 0 && sweep_.step(data.store, data.state.horizon());) --left;
+  const bool frees = machine->data_access() == DataAccess::allowed && machine->frees_expired(world.memory_is_short);
   std::vector<OwnedKey> removable;
   for (const auto& [key, value] : data.store.values) {
-    if (value.expiry && machine->may_remove_expired(key, *value.expiry)) removable.push_back(key);
+    if (!value.expiry) continue;
+    if (machine->may_remove_expired(key, *value.expiry) ||
+        (frees && value.is_expired(machine->now()) && (site == 0 || Key(key) != kSoloKey)))
+      removable.push_back(key);
   }
   for (const OwnedKey& key : removable) {
+    if (!machine->may_remove_expired(key, *data.store.find(key)->expiry)) {
+      machine->free_expired(key);
+      note_own_write(key, {Write::Kind::evict});
+    }
     world.note("{} removes the expired key {}", label, key.name);
     data.store.open(key).remove_key();
     machine->end_transaction();
@@ -136,9 +186,21 @@ void Primary::clean_up(int steps) {
   }
 }
 
+// A packet that was sent without relaying may overtake other sites' writes once a site link has failed or fallen behind.
+bool Primary::gives_up_order(Connection& connection, std::string_view message) {
+  const auto parsed = world.sites.size() > 2 ? parse_message(message, data.store) : Message();
+  const Packet* packet = parsed ? std::get_if<Packet>(&*parsed) : nullptr;
+  if (packet == nullptr || !packet->routing || packet->routing->after.empty()) return false;
+  connection.has_waited_long |= connection.held_since && now() - *connection.held_since >= Mesh::kLongestWait;
+  return connection.has_waited_long || machine->relays() || count_peers(PeerState::linked) < world.sites.size() - 1;
+}
+
 bool Primary::receive(Connection& connection, std::string_view message) {
   arriving_on_ = &connection;
+  gives_up_order_ = gives_up_order(connection, message);
   const bool taken = machine->receive(connection.id, message);
+  if (taken && !connection.has_waited_long) connection.held_since.reset();
+  if (!taken && !connection.held_since) connection.held_since = now();
   end_event();
   if (std::exchange(snapshot_complete_, false)) finish_sync(connection);
   return taken;
@@ -154,6 +216,9 @@ void Primary::end_merge() {
   safeguards.check_merge(*this, arriving_on_->eviction);
   const Settings& settings = world.settings;
   const Writes arrived = arriving_on_->conveyed.front() & ~data.writes;
+  world.is_out_of_order |= gives_up_order_;
+  if (world.sites[site].options.protocol_version < 2 && needs_version_2(data))
+    world.fail("{} runs 0.5.0, but has metadata of version 2", label);
   if (arrived.none() && data.store.changed.empty()) return;
   data.writes |= arrived;
   world.sites[arriving_on_->to].exported |= arrived;
@@ -167,6 +232,7 @@ void Primary::end_merge() {
       world.note("{} merges {}: {}", label, key.name, describe(data.store.find(key)));
   }
   if (!settings.whole_batches) return;
+  if (world.is_out_of_order || world.has_pruned) return;
   if (!world.oracle.is_causal(arrived, data.writes)) world.fail("a write has arrived before one that it had seen");
   if (!accounts_balance(data.store)) world.fail("half of a transaction has reached {}", label);
   if (world.chance(0.1)) check_against_oracle();
@@ -175,12 +241,13 @@ void Primary::end_merge() {
 // A merge writes when it removes the cells of a losing type.
 void Primary::note_removals(Key key) {
   for (const auto& [cell, metadata] : unsettled_cells(data, key)) {
-    const std::optional<Stamp>& put = metadata.put;
-    if (!put || put->writer != machine->term().writer || put->time <= clock_before_merge_) continue;
+    const std::optional<Put>& put = metadata.put;
+    if (!put || put->restores || put->stamp.writer != machine->term().writer || put->stamp.time <= clock_before_merge_)
+      continue;
     if (data.store.open(key).type() <= cell.type)
       world.fail("a merge removes a cell that has not lost to another type");
     ++world.outcome.type_conflicts;
-    world.oracle.note(key, {Write::Kind::put, *put, cell}, data.writes);
+    note_own_write(key, {.kind = Write::Kind::put, .stamp = put->stamp, .cell = cell, .by_time = !put->removes});
   }
 }
 
@@ -199,6 +266,11 @@ size_t Primary::note_client_write(Key key, Write write) {
   written_ = true;
   data.written_blindly |= data.state.round == first_round_;
   world.sites[site].written.set(world.oracle.size());
+  return note_own_write(key, std::move(write));
+}
+
+size_t Primary::note_own_write(Key key, Write write) {
+  own_writes_.set(world.oracle.size());
   return world.oracle.note(key, std::move(write), data.writes);
 }
 
@@ -245,8 +317,9 @@ ConnectionId Primary::dial(std::string_view peer, std::string greeting) {
 }
 
 Writes Primary::conveyed_by(const Packet& packet, Connection& connection) {
-  if (!connection.batch_writes || connection.batch_round <= data.state.horizon()) {
-    connection.batch_writes = data.writes;
+  const bool begins_to_relay = !std::exchange(connection.relays, machine->relays()) && machine->relays();
+  if (!connection.batch_writes || connection.batch_round <= data.state.horizon() || begins_to_relay) {
+    connection.batch_writes = machine->relays() ? data.writes : data.writes & own_writes_;
     connection.batch_round = data.state.round;
   }
   Writes conveyed;

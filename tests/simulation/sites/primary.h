@@ -54,7 +54,10 @@ struct Connection {
   std::deque<Writes> conveyed;  // by each message at the gate or on the wire
   std::optional<Writes> batch_writes;
   Round batch_round = 0;
-  Eviction eviction;  // of the callee, when it last sent a packet
+  Eviction eviction;                  // of the callee, when it last sent a packet
+  std::optional<Instant> held_since;  // when the caller first did not take the present message
+  bool has_waited_long = false;
+  bool relays = true;  // as of the last packet
   // Only the site state of a snapshot travels as bytes; its values are taken from here.
   std::unique_ptr<Dataset> snapshot;
   std::vector<std::string> pieces;
@@ -137,17 +140,22 @@ class Primary : public SiteEnvironment {
   void notice_changes();
   void purge();
   Writes conveyed_by(const Packet& packet, Connection& connection);
+  bool gives_up_order(Connection& connection, std::string_view message);
   void note_removals(Key key);
+  void note_pruning(Key key, const CellList& had_metadata);
+  size_t note_own_write(Key key, Write write);
   void finish_sync(Connection& connection);
 
   Continuity continuity_;
   std::vector<std::string> records_;
+  Writes own_writes_;
   int depth_ = 0;
   MetadataSweep sweep_;
   uint64_t known_dataset_ = 0;
   Round first_round_ = 0, known_round_ = 0;
   bool written_ = false;
   bool joining_ = false;
+  bool gives_up_order_ = false;
   bool snapshot_complete_ = false;
   const Connection* arriving_on_ = nullptr;
   HybridTime clock_before_merge_ = 0;

@@ -9,10 +9,6 @@ namespace {
 constexpr Settings kSlowLinks{.faults = Faults::failovers, .whole_batches = false, .window = 1};
 constexpr Key kLastKey{1, "zz"};
 
-void isolate(Scenario& s, int site) {
-  for (int peer = 0; peer < s.settings.sites; ++peer) s.partition(site, peer);
-}
-
 // Isolates site a, and gives b writes that take 20 s to send.
 void fall_behind(Scenario& s) {
   s.configure([](SiteOptions& options) { options.packet_bytes = 1; });

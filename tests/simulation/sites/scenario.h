@@ -48,6 +48,10 @@ class Scenario : public World {
   }
 };
 
+inline void isolate(Scenario& s, int site) {
+  for (int peer = 0; peer < s.settings.sites; ++peer) s.partition(site, peer);
+}
+
 inline void play(const Settings& settings, const std::function<void(Scenario&)>& script) {
   run_seeds({1, 3}, [&](uint64_t seed, bool traced) {
     Scenario scenario(seed, traced, settings);

@@ -1,6 +1,7 @@
 // Scripted histories, for outcomes that the invariants leave open and for orders of events that seeds rarely produce.
 #include <gtest/gtest.h>
 
+#include "node/sites/merge_version.h"
 #include "tests/simulation/sites/scenario.h"
 
 namespace holdfast::simulation::sites {
@@ -367,7 +368,7 @@ TEST(SitesScenario, TypesOfALaterReleaseAreStoredAndRelayed) {
   play_linked({.sites = 3}, [](Scenario& s) {
     s.pass(Seconds(2));
     Report report = s.state(b).report_of("a");
-    s.expect(report.types == kSupportedTypes);
+    s.expect(report.types == (kSupportedTypes | kReportsVersion2));
     report.types |= 1 << 20;
     const Round round = s.state(b).round;
     s.at(a).send(s.connection_for_data(a, b).id, encode_message(Packet{round, round, 0, true, {{"a", report}}}));

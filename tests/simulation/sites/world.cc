@@ -7,7 +7,7 @@ namespace holdfast::simulation::sites {
 void Outcome::add(const Outcome& other) {
   for (const auto count : {&Outcome::writes, &Outcome::packets, &Outcome::rounds, &Outcome::starts, &Outcome::syncs,
                            &Outcome::joins, &Outcome::waits, &Outcome::type_conflicts, &Outcome::forgotten_at_limit,
-                           &Outcome::resumes, &Outcome::disconnects}) {
+                           &Outcome::resumes, &Outcome::disconnects, &Outcome::prunings}) {
     this->*count += other.*count;
   }
 }
@@ -61,6 +61,11 @@ void World::interrupt(Connection& connection) {
   connection.greeting.clear();
   disconnect(connection.callee, connection, "the connection was reset");
   connection.wire.resize(connection.arrived + random().below(connection.wire.size() - connection.arrived + 1));
+}
+
+void World::reset(Connection& connection) {
+  interrupt(connection);
+  if (connection.caller != nullptr) disconnect(connection.caller, connection, "the connection was reset");
 }
 
 bool World::carries(int from, int to, bool jitter) {
@@ -206,6 +211,19 @@ void World::join_diverged_sites() {
   }
 }
 
+// A dataset that the other sites have founded or continued without it may be beyond a site of 0.5.0.
+void World::upgrade_refused_sites() {
+  for (int site = 0; site < settings.sites; ++site) {
+    SiteOptions& options = sites[site].options;
+    const auto says_so = [](const PeerInfo& peer) { return peer.reason.contains("upgrade site"); };
+    if (options.protocol_version >= 2 || std::ranges::none_of(at(site).machine->peers(), says_so)) continue;
+    if (settings.faults != Faults::disasters && at(site).data.state.exists())
+      fail("a member that runs 0.5.0 is refused");
+    options.protocol_version = options.merge_version = 2;
+    at(site).machine->configure(options);
+  }
+}
+
 void World::settle() {
   note("the faults end");
   heal();
@@ -219,6 +237,7 @@ void World::settle() {
     turn(between(100, 800));
     if (is_clean(began) && all_linked()) return check_settled();
     if (turns % 16 == 0) join_diverged_sites();
+    if (turns % 100 == 0) upgrade_refused_sites();
     if (turns == 500)
       fail(all_linked() ? "metadata or expired keys remain, or writes do not arrive" : "the sites do not link");
   }
@@ -234,6 +253,11 @@ void World::check_settled() {
     return values;
   };
   first.check_against_oracle();
+  has_pruned = is_out_of_order = false;
+  if (settings.faults == Faults::network) {
+    const auto whole = oracle.check_restorations(first.data.store, first.data.writes, latest);
+    if (!whole) fail(whole.error().text);
+  }
   const auto expected = live_values(first);
   for (const Primary* each : primaries()) {
     if (live_values(*each) != expected) fail("{} and {} have different data", first.label, each->label);

@@ -2,7 +2,8 @@
 //
 // Checked throughout:
 //   - Each machine's check_invariants() holds, and replicas and peers accept every byte that it produces.
-//   - If batches fit into single packets, writes arrive in causal order, transactions arrive whole, and each site has
+//   - A site that runs 0.5.0 gets no metadata of merge version 2.
+//   - If batches fit into single packets, and no site has pruned or given up waiting for a slow site link, writes arrive in causal order, transactions arrive whole, and each site has
 //     what the oracle promises.
 //   - No uncommitted write leaves a strict site, and no clone gets more than a greeting.
 //   - No automatic sync discards what a persistent site has accepted, and SITE WAIT does not return early.
@@ -46,7 +47,7 @@ struct Settings {
 
 struct Outcome : BasicOutcome {
   uint64_t writes = 0, packets = 0, rounds = 0, starts = 0, syncs = 0, joins = 0, waits = 0, type_conflicts = 0;
-  uint64_t forgotten_at_limit = 0, resumes = 0, disconnects = 0;
+  uint64_t forgotten_at_limit = 0, resumes = 0, disconnects = 0, prunings = 0;
 
   void add(const Outcome& other);
 };
@@ -88,6 +89,8 @@ class World : public Simulation {
   void heal() { paths = {}; }
   // Resets a connection after a random number of the bytes on its wire.
   void interrupt(Connection& connection);
+  // Does the same, but both ends notice it immediately.
+  void reset(Connection& connection);
   // Moves bytes and delivers messages: all of them, or with `jitter` a random part.
   void transmit(bool jitter);
 
@@ -112,6 +115,9 @@ class World : public Simulation {
   const Settings settings;
   Outcome outcome;
   Oracle oracle;
+  bool memory_is_short = false;
+  // After either, a site may be missing the effect of a write that it knows, until the sites have settled.
+  bool has_pruned = false, is_out_of_order = false;
   Writes replicated;                                               // by any site's replica
   std::array<std::array<Path, kMaxMembers>, kMaxMembers> paths{};  // by sender and receiver
   std::map<ConnectionId, Connection> connections;
@@ -130,6 +136,7 @@ class World : public Simulation {
   void note_state() override;
 
  private:
+  void upgrade_refused_sites();
   bool carries(int from, int to, bool jitter);
   void transmit_to_callee(Connection& connection);
   void transmit_to_caller(Connection& connection, bool jitter);

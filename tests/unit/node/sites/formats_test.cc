@@ -20,12 +20,15 @@ void write_every_type(TestSite& site) {
   site.add({CellType::zset, "y"}, {0, 0.5}, {1, "b"});
   site.push(ListEnd::head, "job", {1, "c"});
   site.edit().clear();
+  site.set({CellType::hash, "x"}, "evicted", {1, "d"});
+  site.edit({1, "d"}).evict();
+  site.store.open({1, "d"}).remove_key();
 }
 
 std::string packet_of(const TestSite& site, std::string_view keys) {
   const SiteState& state = site.state;
   return encode_message(Packet{state.round, state.highest_round, state.clock.latest(), true, state.reports, keys, 0,
-                               false, false, state.term_ends});
+                               false, false, state.term_ends, Routing{true, 0, 0, {{3, 4}}}});
 }
 
 class SiteFormats : public ::testing::Test {
@@ -35,6 +38,7 @@ class SiteFormats : public ::testing::Test {
     source.state.reported_views = {{11, 12}};
     source.state.advanced_in = {13, 14};
     source.state.unshared = true;
+    source.state.received = {{19, 0, 20}};
     source.state.term_ends.add({15, 16, 17, 18, true, false});
     source.record.state_replaced();
     write_every_type(source);
@@ -90,10 +94,10 @@ TEST_F(SiteFormats, AnOversizedOrForeignMessageIsRefusedByItsFirstBytes) {
 
 TEST_F(SiteFormats, AStampsTimeIsAnOrdinaryNumberWhateverItsLength) {
   for (int trial = 0; trial < 5600; ++trial) {
-    const CellMetadata metadata{Stamp{random.next() >> (8 + trial % 56), random.next(), trial + 1}};
+    const CellMetadata metadata{Put{{(random.next() >> (8 + trial % 56)) | 1, random.next(), trial + 1}}};
     std::string bytes;
     put_metadata(bytes, metadata);
-    ASSERT_EQ(link::Reader(std::string_view(bytes).substr(1)).number(), metadata.put->time);
+    ASSERT_EQ(link::Reader(std::string_view(bytes).substr(1)).number(), metadata.put->stamp.time);
     ASSERT_TRUE(load_metadata(bytes, CellType::hash, 0) == metadata);
   }
 }

@@ -48,7 +48,39 @@ TEST_F(SiteMerging, APutCancelsOnlyTheIncrementsThatItHasSeen) {
   EXPECT_EQ(merged(), "104");
 }
 
-TEST_F(SiteMerging, DeletionRemovesUnseenPutsButEvictionDoesNot) {
+TEST_F(SiteMerging, ARemovalTakesOnlyWhatItsSiteHadSeen) {
+  early.set(kX, "seen");
+  merged();
+  early.set(kY, "unseen");
+  late.edit().clear();
+  late.store.open(kKey).remove_key();
+  EXPECT_EQ(merged(), "unseen");
+  early.set(kY, "again");
+  late.remove(kY);
+  EXPECT_EQ(merged(), "again");
+}
+
+TEST_F(SiteMerging, TheDeletionOfAStringAlsoRemovesEarlierOnesThatHaveNotArrived) {
+  early.set(kStringCell, "stale");
+  late.edit().clear();
+  EXPECT_EQ(merged(), "");
+}
+
+TEST_F(SiteMerging, AConcurrentWriteCancelsAnEviction) {
+  early.set(kX, "x");
+  early.add(kY, {5});
+  merged();
+  late.edit().evict();
+  late.store.open(kKey).remove_key();
+  early.add(kY, {1});
+  EXPECT_EQ(merged(), "x6");
+  late.edit().evict();
+  late.store.open(kKey).remove_key();
+  EXPECT_EQ(merged(), "");
+}
+
+TEST_F(SiteMerging, InVersion1DeletionRemovesUnseenPutsButEvictionDoesNot) {
+  early.state.merge_version = late.state.merge_version = 1;
   early.set(kX, "deleted");
   late.edit().clear();
   EXPECT_EQ(merged(), "");
@@ -93,7 +125,7 @@ TEST_F(SiteMerging, ANewStringWithAnExpiryHasAShortHeader) {
     editor.put(kStringCell);
     editor.set_expiry(early.wall + Seconds(60));
   }
-  EXPECT_EQ(early.store.metadata_bytes(), 35);
+  EXPECT_EQ(early.store.metadata_bytes(), 31);
   EXPECT_FALSE(early.store.open(kKey).has_cell_metadata());
 }
 

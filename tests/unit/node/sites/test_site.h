@@ -14,7 +14,9 @@ inline constexpr Key kKey{0, "key"};
 struct TestSite {
   static constexpr Round kFirstRound = 100'000'000;  // after four months of writes
 
-  explicit TestSite(WriterId writer) {
+  explicit TestSite(WriterId writer, int merge_version = 2) {
+    state.merge_version = merge_version;
+    state.version_2_until = merge_version < 2 ? 0 : kFirstRound + 1;
     context.writer = writer;
     wall += Millis(writer);
   }
@@ -39,7 +41,7 @@ struct TestSite {
     return position;
   }
   void remove(Cell cell) {
-    edit().put(cell);
+    edit().remove(cell);
     store.open(kKey).remove_value(cell);
   }
   // Returns the values of kKey's cells, one after the other.

@@ -1,0 +1,210 @@
+// The half of KeyEditor that merges a peer's change of a key.
+//
+// A site that gets an eviction still has the key's values. If it also has a write that the evicting site had not seen, it
+// keeps them, and sends them to all sites again as restorations.
+#include <algorithm>
+#include <utility>
+
+#include "node/sites/cell_merge.h"
+#include "node/sites/key_editor.h"
+
+namespace holdfast::node::sites {
+
+void KeyEditor::merge(const KeyChange& theirs, const Outbox* source) {
+  source_ = source;
+  const KeyHeader& header = theirs.header;
+  const SiteState& state = context_.state;
+  const bool clears = header.clear > header_.clear && state.is_recent(header.clear->round);
+  Merge merge{theirs, header.eviction > header_.eviction && state.is_recent(header.eviction->round)};
+  merge.restores = header.eviction && !clears && cancels_eviction(merge);
+
+  if (clears) header_.clear = header.clear;
+  if (merge.evicts) {
+    header_.eviction = header.eviction;
+    changed_ = parts_.whole = true;
+  }
+  if (clears || (merge.evicts && !merge.restores)) remove_old_values(clears);
+  merge_expiry(header);
+  theirs.for_each_cell([&](const CellChange& cell) { merge_cell(cell, merge); });
+  if (merge.evicts && merge.restores) restore_old_values();
+  remove_deleted_document();
+  if (!other_types_.empty()) resolve_types();
+  if (changed_ && store_.type() && store_.expiry() != header_.expiry) store_.set_expiry(header_.expiry);
+}
+
+bool KeyEditor::cancels_eviction(const Merge& merge) {
+  const KeyHeader& header = merge.theirs.header;
+  const bool takes_expiry = header.expiry_stamp > header_.expiry_stamp && header.expiry_stamp->round > horizon_;
+  if (!store_.type() || is_expired(takes_expiry ? header.expiry : header_.expiry)) return false;
+
+  // Of two concurrent evictions, only one is in the header. The other shows in the puts that it has ended.
+  bool evicts = merge.evicts;
+  size_t ended_cells = 0;
+  merge.theirs.for_each_cell([&](const CellChange& cell) {
+    const CellMetadata own = load(cell.cell);
+    if (!survives(own, {}) || survives(own, cell.metadata)) return;
+    ++ended_cells;
+    evicts |= own.put && std::ranges::count(cell.metadata.ended, Fate::evicted, &Put::fate) > 0;
+  });
+  if (!evicts) return false;
+  if (header_.expiry_stamp && header_.expiry_stamp->time > header.eviction->expiry_seen) return true;
+  size_t written_cells = survives(header_.string, {}) ? 1 : 0;
+  for (const Cell cell : store_.cells_with_metadata()) written_cells += survives(load(cell), {}) ? 1 : 0;
+  return written_cells > ended_cells;
+}
+
+// A pruned expiry stamp may never reach some sites, which then accept an earlier one. So a site that has the later stamp
+// answers the earlier one, and a site that may have pruned it shows everyone what it has accepted instead.
+void KeyEditor::merge_expiry(const KeyHeader& theirs) {
+  const SiteState& state = context_.state;
+  if (theirs.expiry_stamp < header_.expiry_stamp) {
+    echoes_header_ = state.needs_version_2();
+  } else if (theirs.expiry_stamp > header_.expiry_stamp && theirs.expiry_stamp->round > horizon_) {
+    echoes_header_ = !header_.expiry_stamp && state.has_received_later(theirs.expiry_stamp->time);
+    header_.expiry_stamp = theirs.expiry_stamp;
+    header_.expiry = theirs.expiry;
+    changed_ = true;
+  }
+}
+
+void KeyEditor::remove_old_values(bool ends_restorations) {
+  // Deleting the key and restoring the survivors avoids visiting the cells without metadata.
+  CellList survivors;
+  std::string values;
+  const auto keep = [&](Cell cell, std::string_view value) {
+    survivors.add(cell);
+    put_string(values, value);
+  };
+  const Stamp after_clear{header_.clear ? header_.clear->time + 1 : 0};
+  apply_clear([&](Cell cell, CellMetadata& metadata) {
+    metadata.drop_below(after_clear);
+    metadata.cleared = metadata.cleared && metadata.has_puts();
+    if (ends_restorations && metadata.put && metadata.put->restores) {
+      metadata.end_put(Fate::removed);
+      source_ = nullptr;
+    }
+    if (metadata.put) {
+      if (const auto value = store_.value(cell)) keep(cell, *value);
+      return;
+    }
+    metadata.base.reset();
+    if (const auto value = total(std::nullopt, metadata.tallies)) keep(cell, *value);
+  });
+  if (store_.type()) store_.remove_key();
+  Decoder from(values);
+  for (size_t i = 0; i < survivors.size(); ++i) store_value(store_.read_ahead(survivors, i), from.string());
+}
+
+void KeyEditor::merge_cell(const CellChange& theirs, const Merge& merge) {
+  using Base = MergedCell::Base;
+  const Cell cell = theirs.cell;
+  CellMetadata metadata = load_to_change(cell);
+  const bool had_increments = metadata.has_increments();
+  const MergedCell merged = merge_cell_metadata(
+      metadata, theirs.metadata, {context_.state, cell.type, header_.clear, header_.clear > merge.theirs.header.clear});
+  if (!merged.changed) return;
+  if (merged.decided) source_ = nullptr;
+
+  std::optional<std::string> base = std::exchange(metadata.base, std::nullopt);
+  std::optional<std::string_view> value = base;
+  bool is_stored = merged.base == Base::own && !had_increments;
+  if (merged.base != Base::own) value = merged.base == Base::theirs ? theirs.value_put() : std::nullopt;
+  if (merge.restores && !metadata.put) {
+    if (auto evicted = evicted_value(theirs, merge, merged.base == Base::none)) {
+      value = base = std::move(evicted);
+      is_stored = false;
+      restore(metadata);
+    }
+  }
+  if (metadata.has_increments()) {
+    metadata.base = is_stored ? store_.value(cell) : value;
+    store_value(cell, total(metadata.base, metadata.tallies));
+  } else if (!is_stored) {
+    store_value(cell, value);
+  }
+  save(cell, std::move(metadata));
+}
+
+// Returns the part of a cell's value that the peer's change takes away, if an eviction is the reason.
+std::optional<std::string> KeyEditor::evicted_value(const CellChange& theirs, const Merge& merge, bool loses_base) {
+  const CellMetadata own = load(theirs.cell);
+  const std::vector<Tally> cancelled = cancelled_by(own, theirs.metadata);
+  const Put* last = nullptr;
+  for (const Put& put : theirs.metadata.ended) {
+    const bool has_only_yielded = put.restores && put.fate == Fate::removed;
+    const bool is_known = own.covers(put) || (put.removes && own.put && own.put->stamp == put.stamp);
+    if (!has_only_yielded && !is_known && (last == nullptr || put.stamp > last->stamp)) last = &put;
+  }
+  if (theirs.metadata.put || (last != nullptr ? last->fate != Fate::evicted : cancelled.empty() || !merge.evicts))
+    return std::nullopt;
+  // The peer may have overwritten the cell before it evicted the key. An element then gets its old value back, so that
+  // the collection is whole, but an overwritten string must not return.
+  const bool is_overwritten = last != nullptr && !last->removes && (!own.put || own.put->stamp != last->stamp);
+  if (is_overwritten && theirs.cell.type <= CellType::json) return std::nullopt;
+  if (last == nullptr && loses_base) return total(std::nullopt, cancelled);
+  return total(own.has_increments() ? std::optional<std::string_view>(own.base) : store_.value(theirs.cell), cancelled);
+}
+
+void KeyEditor::restore_old_values() {
+  if (!store_.type()) return;
+  for (const OwnedCell& cell : store_.cells()) {
+    CellMetadata metadata = load(cell);
+    if (metadata.put || (metadata.has_increments() && !metadata.base)) continue;
+    restore(metadata);
+    save(cell, std::move(metadata));
+  }
+}
+
+void KeyEditor::restore(CellMetadata& metadata) {
+  metadata.add_put({.stamp = stamp(), .restores = true});
+  source_ = nullptr;
+}
+
+void KeyEditor::store_value(Cell cell, std::optional<std::string_view> value) {
+  const std::optional<CellType> type = store_.type();
+  if (!value) {
+    if (type == cell.type) store_.remove_value(cell);
+  } else if (!type || type == cell.type) {
+    store_.set_value(cell, *value);
+  } else {
+    other_types_.emplace_back(cell, *value);
+  }
+}
+
+// DEL records its time only as a removal of the string, which has the same stamp as its clear.
+void KeyEditor::remove_deleted_document() {
+  constexpr Cell kDocument{CellType::json};
+  const std::optional<Put>& deletion = header_.string.put;
+  if (!deletion || !deletion->removes || !header_.clear || header_.clear->repetition != deletion->stamp.time) return;
+  CellMetadata metadata = load(kDocument);
+  if (!metadata.put || metadata.put->removes || metadata.put->stamp >= deletion->stamp) return;
+  metadata.end_put(Fate::removed);
+  store_value(kDocument, std::nullopt);
+  std::erase_if(other_types_, [&](const auto& each) { return Cell(each.first) == kDocument; });
+  save(kDocument, std::move(metadata));
+  source_ = nullptr;
+}
+
+// The losing cells are removed by writes of this site, which the source needs too.
+void KeyEditor::resolve_types() {
+  const auto lose = [&](Cell cell) {
+    remove(cell);
+    source_ = nullptr;
+  };
+  const std::optional<CellType> stored = store_.type();
+  CellType winner = stored.value_or(CellType::string);
+  for (const auto& [cell, value] : other_types_) winner = std::max(winner, cell.type);
+  if (stored && stored != winner) {
+    for (const OwnedCell& cell : store_.cells()) lose(cell);
+    store_.remove_key();
+  }
+  for (const auto& [cell, value] : std::exchange(other_types_, {})) {
+    if (cell.type == winner) {
+      store_.set_value(cell, value);
+    } else {
+      lose(cell);
+    }
+  }
+}
+
+}  // namespace holdfast::node::sites

@@ -1,0 +1,225 @@
+// What applications see when a site evicts or deletes their keys, is away for long, or is upgraded.
+#include <gtest/gtest.h>
+
+#include "tests/simulation/sites/scenario.h"
+
+namespace holdfast::simulation::sites {
+namespace {
+
+constexpr Key kCart{0, "cart"}, kBuffer{0, "buffer"};
+
+void set_field(Scenario& s, int site, std::string_view field, const std::string& value = "1", Key key = kCart) {
+  Command command(s.at(site), key);
+  command.open(CellType::hash);
+  command.put({CellType::hash, field}, value);
+}
+
+void push_event(Scenario& s, int site, const std::string& event) {
+  Command command(s.at(site), kBuffer);
+  command.open(CellType::list);
+  command.push(ListEnd::tail, event);
+}
+
+size_t size_at(Scenario& s, int site, Key key) {
+  const StoredValue* value = s.at(site).data.store.find(key);
+  return value == nullptr ? 0 : value->cells.size();
+}
+
+// One request to a queue, a rate limiter with a sliding window, one with a fixed window, and a page cache.
+void serve_request(Scenario& s, int site, int number) {
+  const std::string name = std::to_string(number), page = "page" + name, hits = "hits" + name;
+  push_event(s, site, name);
+  if (size_at(s, site, kBuffer) > 2) {
+    const std::string oldest = s.at(site).data.store.find(kBuffer)->cells.begin()->first;
+    Command(s.at(site), kBuffer).put({CellType::list, oldest}, std::nullopt);
+  }
+  set_field(s, site, name);
+  if (size_at(s, site, kCart) > 2) Command(s.at(site), kCart).put({CellType::hash, std::to_string(number - 2)}, {});
+  for (const std::string& key : {page, hits}) {
+    Command command(s.at(site), {0, key});
+    command.open(CellType::string);
+    key == page ? command.put(kStringCell, name) : void(command.add(kStringCell, {1}));
+    command.expire(Millis(500));
+  }
+}
+
+TEST(SitesScenario, AWorkerThatDrainsABufferReadsEveryEvent) {
+  play_linked({.faults = Faults::network}, [](Scenario& s) {
+    size_t read = 0;
+    for (int event = 0; event < 40; ++event) {
+      if (event == 20) s.partition(a, b);
+      push_event(s, b, "event");
+      read += size_at(s, a, kBuffer);
+      Command(s.at(a), kBuffer).remove();
+      s.turn();
+    }
+    s.settle();
+    s.expect(read + size_at(s, a, kBuffer) == 40);
+  });
+}
+
+TEST(SitesScenario, AWriteOrANewExpiryCancelsAnEvictionAndTheKeyIsWhole) {
+  for (const bool settled : {false, true}) {
+    for (const int write : {0, 1, 2}) {
+      play_linked({.sites = 3, .faults = Faults::network}, [&](Scenario& s) {
+        for (const char* field : {"owner", "tea", "seen"}) set_field(s, a, field);
+        settled ? s.settle() : s.pass(Millis(200));
+        isolate(s, a);
+        Command(s.at(b), kCart).evict();
+        if (write == 0) set_field(s, a, "seen", "2");
+        if (write == 1) Command(s.at(a), kCart).expire(Seconds(3600));
+        if (write == 2) Command(s.at(a), kCart).put({CellType::hash, "tea"}, std::nullopt);
+        s.pass(Seconds(20));
+        s.expect(size_at(s, c, kCart) == 0);
+        s.settle();
+        s.expect(size_at(s, c, kCart) == (write == 2 ? 2 : 3));
+      });
+    }
+  }
+}
+
+TEST(SitesScenario, ACancelledEvictionDoesNotUndoALogout) {
+  for (const int deleting : {b, c}) {
+    play_linked({.sites = 3, .faults = Faults::network}, [&](Scenario& s) {
+      set_field(s, a, "user");
+      s.settle();
+      isolate(s, c);
+      s.paths[a][b] = Path::blocked;
+      Command(s.at(a), kCart).expire(Seconds(3600));
+      Command(s.at(b), kCart).evict();
+      s.pass(Seconds(1));
+      Command(s.at(deleting), kCart).remove();
+      s.settle();
+      s.expect(size_at(s, a, kCart) == 0);
+    });
+  }
+}
+
+TEST(SitesScenario, SurvivorsFreeExpiredKeysAndGetAnExtendedOneBack) {
+  play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
+    for (const char* field : {"owner", "tea"}) set_field(s, a, field);
+    Command(s.at(a), kCart).expire(Seconds(15));
+    s.pass(Millis(200));
+    isolate(s, c);
+    Command(s.at(c), kCart).expire(Seconds(3600));
+    s.pass(Seconds(30));
+    s.expect(s.at(a).data.store.values.empty() && s.at(b).data.store.values.empty());
+    s.settle();
+    s.expect(size_at(s, a, kCart) == 2);
+  });
+}
+
+TEST(SitesScenario, TheMetadataOfSurvivorsDoesNotGrowWithTheirTraffic) {
+  for (const int sites : {2, 3}) {
+    play_linked({.sites = sites, .faults = Faults::network}, [&](Scenario& s) {
+      isolate(s, sites - 1);
+      increment(s.at(a));
+      s.pass(Seconds(13));
+      std::vector<size_t> bytes;
+      for (int request = 0; request < 120; ++request) {
+        serve_request(s, request % (sites - 1), request);
+        s.turn();
+        if (request % 60 != 59) continue;
+        s.pass(Seconds(3));
+        bytes.push_back(s.at(a).data.store.metadata_bytes() + s.at(a).replica.store.metadata_bytes());
+      }
+      s.expect(bytes[0] < 1000 && bytes[1] < bytes[0] + 100);
+    });
+  }
+}
+
+// The removal is on its way to the other survivor when their site link fails, and is pruned at its own site.
+TEST(SitesScenario, APrunedRemovalIsRepeatedForASiteThatMissedIt) {
+  play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
+    isolate(s, c);
+    increment(s.at(a));
+    s.pass(Seconds(13));
+    push_event(s, a, "read");
+    {
+      Command command(s.at(a), kCart);
+      command.open(CellType::hash);
+      command.add({CellType::hash, "hits"}, {5});
+    }
+    s.pass(Seconds(1));
+    s.partition(a, b);
+    for (const Key key : {kBuffer, kCart}) Command(s.at(a), key).remove();
+    s.pass(Seconds(15));
+    s.expect(s.at(a).data.store.open(kBuffer).header().empty() && s.at(a).data.store.open(kCart).header().empty());
+    s.expect(size_at(s, b, kBuffer) == 1 && size_at(s, b, kCart) == 1);
+    s.settle();
+    s.expect(size_at(s, c, kBuffer) == 0 && size_at(s, c, kCart) == 0);
+  });
+}
+
+TEST(SitesScenario, AnInvalidationReachesWhatAnAbsentSiteHasCachedMeanwhile) {
+  play_linked({.faults = Faults::network}, [](Scenario& s) {
+    s.partition(a, b);
+    increment(s.at(a));
+    s.pass(Seconds(13));
+    for (const int site : {a, b}) s.set(site, "old price");
+    s.pass(Seconds(1));
+    Command(s.at(a), kKey).remove();
+    s.pass(Seconds(10));
+    s.settle();
+    s.expect(s.get(b) == "missing");
+  });
+}
+
+TEST(SitesScenario, WritesAreRelayedOnlyWhileASiteLinkHasFailed) {
+  play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
+    s.advance_to(s.state(a).round + 6);
+    s.expect(!s.machine(a).relays() && !s.machine(b).relays() && !s.machine(c).relays());
+    s.partition(a, c);
+    s.set(a, "around");
+    s.pass(Seconds(1));
+    s.expect(s.get(b) == "around" && s.get(c) == "missing");
+    s.pass(Mesh::kLongestSilence);
+    s.expect(s.get(c) == "around");
+    s.settle();
+    s.advance_to(s.state(a).round + 6);
+    s.expect(!s.machine(b).relays());
+  });
+}
+
+TEST(SitesScenario, AWriteWaitsForOneThatItHadSeenOnASlowerSiteLink) {
+  play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
+    s.advance_to(s.state(a).round + 6);
+    s.paths[a][c] = Path::blocked;
+    s.set(a, "question");
+    s.run_until([&] { return s.get(b) == "question"; });
+    s.set(b, "answer", kCart);
+    s.pass(Millis(500));
+    s.expect(s.get(c, kCart) == "missing");
+    s.heal();
+    s.pass(Millis(200));
+    s.expect(s.get(c) == "question" && s.get(c, kCart) == "answer");
+  });
+}
+
+TEST(SitesScenario, MergeVersion2BeginsWithTheLastUpgradeAndCanBeLeftAgain) {
+  play({.sites = 3, .faults = Faults::failovers}, [](Scenario& s) {
+    const auto run_version = [&](int site, int version) {
+      s.sites[site].options.protocol_version = s.sites[site].options.merge_version = version;
+      s.restart(site, s.at(site).replica);
+      s.settle();
+      for (const int each : {a, b, c}) set_field(s, each, site_name(each));
+      s.pass(Seconds(1));
+    };
+    s.configure([](SiteOptions& options) { options.protocol_version = options.merge_version = 1; });
+    s.settle();
+    for (const int site : {a, b, c}) {
+      s.expect(!s.state(a).needs_version_2());
+      run_version(site, 2);
+    }
+    s.expect(s.state(a).merge_version == 2 && s.state(c).merge_version == 2);
+    s.sites[b].options.merge_version = 1;
+    s.machine(b).configure(s.sites[b].options);
+    s.run_until([&] { return !s.state(b).needs_version_2(); });
+    s.pass(Seconds(1));
+    run_version(b, 1);
+    s.settle();
+  });
+}
+
+}  // namespace
+}  // namespace holdfast::simulation::sites
