@@ -15,6 +15,10 @@
 
 namespace holdfast::node::sites {
 
+// A saved state that ends after its format. It precedes the state records of merge version 2 in the stream. Without it,
+// 0.5.0 would load the AOF, and drop its site state at the first of them.
+inline constexpr std::string_view kFormatMark = "\x02";
+
 class StateRecordWriter {
  public:
   enum class Kind : uint8_t {

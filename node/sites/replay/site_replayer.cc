@@ -42,6 +42,12 @@ SiteReplayer::SiteReplayer(SiteDataset& dataset) : dataset_(dataset) {
 bool SiteReplayer::apply_record(Call& call) {
   const auto record = StreamRecord::parse(call.args[1]);
   if (!record) return false;
+  if (record->kind == RecordKind::site_snapshot && record->body == sites::kFormatMark) {
+    call.monitored = true;
+    call.force_propagation();
+    call.reply.ok();
+    return true;
+  }
   if (record->kind == RecordKind::site_entries || record->kind == RecordKind::site_snapshot) {
     const Result<> loaded = call.origin == Origin::log ? load_from_base(dataset_, *record) : Result<>();
     loaded ? call.reply.ok() : call.reply.error("ERR Bad data format: " + loaded.error().text);
