@@ -13,7 +13,7 @@ from deployments import Refused
 from harness import REDIS_SERVER, Server, Workspace, poll
 from newer_servers import newer_server
 from releases import V0_4, needs_0_4, with_0_4
-from site_files import FORMATS, assert_merged, wait_snapshot, write_apart, write_shared
+from site_files import FORMATS, assert_merged, assert_version_2_merged, wait_snapshot, write_apart, write_shared
 from site_state import term_ends
 from sites import AOF, CACHE, NODE, RDB, Site, Sites, call, pipeline
 
@@ -59,7 +59,7 @@ def test_unsent_writes_merge_after_a_load(space: Workspace, form: str, command: 
             write_apart(paris, virginia, LARGE)
             before = state_of(paris.primary)
             paris(*command.split())
-            wait_snapshot(paris)
+            wait_snapshot(paris.primary)
             if not command.startswith("DEBUG"):
                 paris.kill()
                 paris.start()
@@ -83,6 +83,8 @@ def test_stored_files_load_and_merge(space: Workspace, archive: pathlib.Path, fo
         sites.wait_converged()
         for site in sites:
             assert_merged(site)
+            if not archive.name.startswith("format-1"):
+                assert_version_2_merged(site)
 
 
 def test_an_aof_that_is_created_from_an_rdb_file_has_the_site_state(space: Workspace) -> None:
@@ -132,7 +134,7 @@ def test_an_expired_key_survives_a_restart_until_it_is_extended(space: Workspace
             poll(lambda: paris("GET", "counter") is None, 10, "the key expires")
             if form != "rdb":
                 paris("BGREWRITEAOF")
-                wait_snapshot(paris)
+                wait_snapshot(paris.primary)
             paris.primary.stop()
             paris.start()
             assert paris("GET", "counter") is None
@@ -248,7 +250,7 @@ def test_another_server_loads_the_files_and_its_writes_end_the_site_state(space:
         with sites.partition(paris):
             write_shared(paris)
             paris("BGSAVE" if form == "rdb" else "BGREWRITEAOF")
-            wait_snapshot(paris)
+            wait_snapshot(paris.primary)
             if form != "rdb":
                 paris("LPOP", "list")
             digest = paris("DEBUG", "DIGEST")

@@ -153,7 +153,7 @@ def test_a_shutdown_during_a_transfer_saves_the_old_data(space: Workspace, victi
         assert site.primary.stop() == 0
         assert site.start()("GET", "unsaved") == "1"
         assert key_counts(virginia) == (0, 50)
-        wait_snapshot(paris)
+        wait_snapshot(paris.primary)
 
 
 def test_a_sync_that_cannot_keep_the_old_data_changes_nothing(space: Workspace) -> None:
@@ -251,7 +251,7 @@ def test_all_sites_restart_from_rdb_files(space: Workspace, stale: bool) -> None
         with sites.load() as load:
             assert tokyo("SITE", "WAIT", 0) == 1
             tokyo("BGSAVE")
-            wait_snapshot(tokyo)
+            wait_snapshot(tokyo.primary)
             paris("SET", "late", 1)
             for site in sites:
                 assert site("SITE", "WAIT", 0) == 1

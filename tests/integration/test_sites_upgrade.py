@@ -1,4 +1,4 @@
-"""Sites stay together through an upgrade. No other release has sites yet, so a relay makes this one announce later versions."""
+"""Sites stay together through an upgrade. A relay makes this release announce the versions of a later one."""
 
 import re
 import socket
@@ -100,7 +100,7 @@ def test_a_later_release_links_only_while_it_speaks_this_protocol(space: Workspa
             assert paris.peer(virginia)["state"] == "connecting"
             load.wait_writes()
 
-            versions[:] = [1, 1]
+            versions[:] = [1, 2]
             sites.wait_linked()
         sites.wait_settled()
         load.assert_counted(paris)
