@@ -100,6 +100,24 @@ def test_a_restart_of_the_primary_does_not_overlook_its_old_replica(space: Works
         assert replica.info("sites")["site_dataset"] == paris.info()["site_dataset"]
 
 
+@pytest.mark.long
+def test_sites_return_to_version_1_for_an_old_replica_that_was_down(space: Workspace) -> None:
+    with Sites(space, FORMATS["aof"], paris="pair", virginia="node") as sites:
+        paris, virginia = sites.start(kind=OLD)
+        primary, replica = paris.nodes
+        with sites.load() as load:
+            assert replica.stop() == 0
+            restart(virginia, virginia.primary)
+            restart(paris, primary)
+            sites.wait_merge_version(2)
+            paris.start_node(1, kind=OLD)
+            poll(lambda: all(site.info()["site_merge_version"] == 1 for site in sites), 60, "the sites are back at version 1")
+            paris.wait_whole()
+        sites.wait_settled()
+        load.assert_counted(paris)
+        assert paris.nodes[1].info("sites")["site_dataset"] == paris.info()["site_dataset"]
+
+
 @pytest.mark.parametrize("form", tiers.cases(FORMATS, ci=["aof"]))
 def test_a_rollback_of_mixed_sites_needs_no_preparation(space: Workspace, form: str) -> None:
     with Sites(space, FORMATS[form] + QUICK, paris="pair", virginia="node") as sites:
