@@ -17,7 +17,7 @@ const Tally* find_tally(const CellMetadata& metadata, const Tally& wanted) {
 // once it is evicted, because its collection must be restored whole.
 bool has_other_write(const CellMetadata& ahead, const CellMetadata& behind, const MergeInput& input) {
   const auto is_other_write = [&](const Put& put) {
-    if (put.restores || put.stamp.round <= input.state.horizon()) return false;
+    if (put.restores() || put.stamp.round <= input.state.horizon()) return false;
     if (put.fate != Fate::evicted) return !behind.covers(put);
     return input.type <= CellType::json && !put.removes && !behind.covers({put.stamp});
   };
@@ -32,8 +32,8 @@ class CellMerger {
   MergedCell merge() {
     const Stamp previous = own_.put ? own_.put->stamp : Stamp();
     const bool is_overtaken =
-        theirs_.put && theirs_.put->restores && (input_.peer_missed_clear || has_other_write(own_, theirs_, input_));
-    if (own_.put && own_.put->restores && has_other_write(theirs_, own_, input_)) end_own_put();
+        theirs_.put && theirs_.put->restores() && (input_.peer_missed_clear || has_other_write(own_, theirs_, input_));
+    if (own_.put && own_.put->restores() && has_other_write(theirs_, own_, input_)) end_own_put();
     if (theirs_.floor > own_.floor && is_valid(theirs_.floor)) {
       own_.drop_below(theirs_.floor);
       own_.floor = theirs_.floor;
@@ -75,7 +75,7 @@ class CellMerger {
   // The removal of an element takes only the puts that it has seen, so it yields to a concurrent one.
   bool wins(const Put& put, const Put& other) const {
     const auto rank = [&](const Put& each) {
-      return std::tuple(!each.restores, !each.removes || input_.type <= CellType::json, each.stamp);
+      return std::tuple(!each.restores(), !each.removes || input_.type <= CellType::json, each.stamp);
     };
     return rank(put) > rank(other);
   }
@@ -128,7 +128,7 @@ MergedCell merge_cell_metadata(CellMetadata& own, const CellMetadata& theirs, co
 
 bool survives(const CellMetadata& own, const CellMetadata& theirs) {
   if (own.put && own.put->stamp >= theirs.floor &&
-      !theirs.covers({own.put->stamp, Fate::evicted, false, own.put->restores}))
+      !theirs.covers({own.put->stamp, Fate::evicted, false, own.put->implied}))
     return true;
   return std::ranges::any_of(own.tallies, [&](const Tally& tally) {
     const Tally* other = find_tally(theirs, tally);

@@ -29,12 +29,12 @@ Exchange::Exchange(SiteContext& site, std::string_view peer, const ConnectionPai
       batch_round_(site.state.round) {
   site_.edits.outboxes.push_back(&outbox_);
   site_.mesh.link_opened(peer_writer_);
-  site_.edits.outage = 0;  // This peer will get what has been written so far, and must then get its removal too.
 }
 
 Exchange::~Exchange() {
   std::erase(site_.edits.outboxes, &outbox_);
   site_.mesh.link_closed(peer_writer_);
+  site_.edits.outage = 0;  // The peer has what has been written so far, so it will need its removal.
 }
 
 void Exchange::resend() {
@@ -64,7 +64,10 @@ bool Exchange::send() {
 
   if (!outbox_.within_batch()) {
     begin_batch(has_new_reports);
-    if (wants_probe) lag_.probe_begun(now);
+    if (wants_probe) {
+      lag_.probe_begun(now);
+      probed_ = state.clock.latest();
+    }
     batch_is_probe_ |= wants_probe;
   }
   const std::string keys = outbox_.take(site_.store, state.horizon(), site_.options.packet_bytes);
@@ -121,7 +124,10 @@ Result<Exchange::Reception> Exchange::receive(const Packet& packet) {
   }
   if (!reception.taken) return reception;
   owes_acknowledgement_ |= packet.is_probe;
-  if (packet.acknowledges_probe) lag_.acknowledged(site_.env.now());
+  if (packet.acknowledges_probe) {
+    lag_.acknowledged(site_.env.now());
+    acknowledged_ = probed_;
+  }
   note_progress(packet);
   return reception;
 }

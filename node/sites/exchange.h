@@ -39,6 +39,8 @@ class Exchange {
   bool is_working() const;
   bool can_continue() const { return !awaited_.empty() && !site_.mesh.awaits(awaited_); }
   bool peer_mesh_is_steady() const { return peer_mesh_is_steady_; }
+  // Returns a time before which the peer has merged this site's changes.
+  HybridTime acknowledged() const { return acknowledged_; }
   bool caught_up() const { return caught_up_; }
   bool has_unsent() const { return !outbox_.empty() || !publications_.empty(); }
   size_t outbox_bytes() const { return outbox_.memory(); }
@@ -71,6 +73,7 @@ class Exchange {
   bool owes_acknowledgement_ = false;
   bool caught_up_ = false;
   HybridTime batch_written_ = 0;  // this writer's last write before the batch
+  HybridTime probed_ = 0, acknowledged_ = 0;
   Instant received_at_;
   std::optional<Instant> out_of_order_since_;
   std::vector<Written> awaited_;  // by the packet that was not taken

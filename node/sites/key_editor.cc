@@ -189,14 +189,12 @@ void KeyEditor::end_cells(Fate fate) {
     if (fate == Fate::removed) {
       for (Put& put : metadata.ended) put.fate = fate;
     }
-    if (metadata.put) {
-      // A put of merge version 1 does not say whether it is a removal.
-      const bool removes = metadata.put->stamp == metadata.floor ? !store_.value(cell) : metadata.put->removes;
-      metadata.end_put(removes ? Fate::removed : fate);
-    } else if (metadata.has_increments()) {
-      // A cancelled tally does not say whether it was removed or only evicted, so this put does.
-      metadata.add_put({.stamp = stamp(), .fate = fate, .removes = true});
-    }
+    // A put of merge version 1 does not say whether it is a removal.
+    const bool has_value = metadata.put && (metadata.put->stamp == metadata.floor ? store_.value(cell).has_value()
+                                                                                  : !metadata.put->removes);
+    if (metadata.put) metadata.end_put(has_value ? fate : Fate::removed);
+    if (!has_value && metadata.has_increments())
+      metadata.add_put({.stamp = stamp(), .fate = fate, .removes = true, .implied = true});
     metadata.cleared = must_travel_with_clear(cell, metadata);
     metadata.cancel_increments();
   });

@@ -109,7 +109,7 @@ class KeyEditor {
   void merge_expiry(const KeyHeader& theirs);
   void remove_old_values(bool ends_restorations);
   void merge_cell(const CellChange& theirs, const Merge& merge);
-  std::optional<std::string> evicted_value(const CellChange& theirs, const Merge& merge, bool loses_base);
+  std::optional<std::string> evicted_value(const CellChange& theirs);
   void restore_old_values();
   void restore(CellMetadata& metadata);
   void store_value(Cell cell, std::optional<std::string_view> value);

@@ -16,7 +16,8 @@ void KeyEditor::merge(const KeyChange& theirs, const Outbox* source) {
   const SiteState& state = context_.state;
   const bool clears = header.clear > header_.clear && state.is_recent(header.clear->round);
   Merge merge{theirs, header.eviction > header_.eviction && state.is_recent(header.eviction->round)};
-  merge.restores = header.eviction && !clears && cancels_eviction(merge);
+  // If the clears differ, the values may have been deleted before they were evicted.
+  merge.restores = header.eviction && header.clear == header_.clear && cancels_eviction(merge);
 
   if (clears) header_.clear = header.clear;
   if (merge.evicts) {
@@ -44,7 +45,7 @@ bool KeyEditor::cancels_eviction(const Merge& merge) {
     const CellMetadata own = load(cell.cell);
     if (!survives(own, {}) || survives(own, cell.metadata)) return;
     ++ended_cells;
-    evicts |= own.put && std::ranges::count(cell.metadata.ended, Fate::evicted, &Put::fate) > 0;
+    evicts |= std::ranges::count(cell.metadata.ended, Fate::evicted, &Put::fate) > 0;
   });
   if (!evicts) return false;
   if (header_.expiry_stamp && header_.expiry_stamp->time > header.eviction->expiry_seen) return true;
@@ -79,7 +80,7 @@ void KeyEditor::remove_old_values(bool ends_restorations) {
   apply_clear([&](Cell cell, CellMetadata& metadata) {
     metadata.drop_below(after_clear);
     metadata.cleared = metadata.cleared && metadata.has_puts();
-    if (ends_restorations && metadata.put && metadata.put->restores) {
+    if (ends_restorations && metadata.put && metadata.put->restores()) {
       metadata.end_put(Fate::removed);
       source_ = nullptr;
     }
@@ -110,7 +111,7 @@ void KeyEditor::merge_cell(const CellChange& theirs, const Merge& merge) {
   bool is_stored = merged.base == Base::own && !had_increments;
   if (merged.base != Base::own) value = merged.base == Base::theirs ? theirs.value_put() : std::nullopt;
   if (merge.restores && !metadata.put) {
-    if (auto evicted = evicted_value(theirs, merge, merged.base == Base::none)) {
+    if (auto evicted = evicted_value(theirs)) {
       value = base = std::move(evicted);
       is_stored = false;
       restore(metadata);
@@ -126,23 +127,27 @@ void KeyEditor::merge_cell(const CellChange& theirs, const Merge& merge) {
 }
 
 // Returns the part of a cell's value that the peer's change takes away, if an eviction is the reason.
-std::optional<std::string> KeyEditor::evicted_value(const CellChange& theirs, const Merge& merge, bool loses_base) {
+std::optional<std::string> KeyEditor::evicted_value(const CellChange& theirs) {
   const CellMetadata own = load(theirs.cell);
-  const std::vector<Tally> cancelled = cancelled_by(own, theirs.metadata);
   const Put* last = nullptr;
+  bool evicts_increments = false;
   for (const Put& put : theirs.metadata.ended) {
-    const bool has_only_yielded = put.restores && put.fate == Fate::removed;
     const bool is_known = own.covers(put) || (put.removes && own.put && own.put->stamp == put.stamp);
-    if (!has_only_yielded && !is_known && (last == nullptr || put.stamp > last->stamp)) last = &put;
+    if (is_known || (put.restores() && put.fate == Fate::removed)) continue;
+    if (put.implied && put.removes) {
+      if (put.fate == Fate::removed) return std::nullopt;
+      evicts_increments = true;
+    } else if (last == nullptr || put.stamp > last->stamp) {
+      last = &put;
+    }
   }
-  if (theirs.metadata.put || (last != nullptr ? last->fate != Fate::evicted : cancelled.empty() || !merge.evicts))
-    return std::nullopt;
+  if (theirs.metadata.put || (last != nullptr ? last->fate != Fate::evicted : !evicts_increments)) return std::nullopt;
   // The peer may have overwritten the cell before it evicted the key. An element then gets its old value back, so that
   // the collection is whole, but an overwritten string must not return.
-  const bool is_overwritten = last != nullptr && !last->removes && (!own.put || own.put->stamp != last->stamp);
+  const bool is_overwritten = last != nullptr && (!own.put || own.put->stamp != last->stamp);
   if (is_overwritten && theirs.cell.type <= CellType::json) return std::nullopt;
-  if (last == nullptr && loses_base) return total(std::nullopt, cancelled);
-  return total(own.has_increments() ? std::optional<std::string_view>(own.base) : store_.value(theirs.cell), cancelled);
+  const auto base = own.has_increments() ? std::optional<std::string_view>(own.base) : store_.value(theirs.cell);
+  return total(base, cancelled_by(own, theirs.metadata));
 }
 
 void KeyEditor::restore_old_values() {
@@ -156,7 +161,7 @@ void KeyEditor::restore_old_values() {
 }
 
 void KeyEditor::restore(CellMetadata& metadata) {
-  metadata.add_put({.stamp = stamp(), .restores = true});
+  metadata.add_put({.stamp = stamp(), .implied = true});
   source_ = nullptr;
 }
 

@@ -23,11 +23,14 @@ enum class Fate : uint8_t { current, evicted, removed };
 struct Put {
   Stamp stamp;
   Fate fate = Fate::current;
-  bool removes = false;   // It leaves the cell without a value.
-  bool restores = false;  // It repeats a value whose eviction was cancelled, and yields to every client's write.
+  bool removes = false;  // It leaves the cell without a value.
+  // No client has named this cell. Either it is a restoration, which repeats a value whose eviction was cancelled and yields
+  // to every client's write. Or it only shows by its fate whether the cell's increments were evicted or removed.
+  bool implied = false;
 
-  // A restoration must not stand for its writer's earlier put, because that put's fate may still change.
-  std::pair<WriterId, bool> id() const { return {stamp.writer, restores}; }
+  bool restores() const { return implied && !removes; }
+  // An implied put must not stand for its writer's earlier one, because that put's fate may still change.
+  std::pair<WriterId, bool> id() const { return {stamp.writer, implied}; }
   bool operator==(const Put&) const = default;
 };
 

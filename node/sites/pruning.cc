@@ -14,7 +14,8 @@ constexpr size_t kMostKeptDeletions = 10'000, kLimitPerKeptDeletion = 1600;
 
 }  // namespace
 
-void Pruner::poll(bool member_is_absent) {
+void Pruner::poll(bool member_is_absent, HybridTime acknowledged) {
+  acknowledged_ = acknowledged;
   const SiteState& state = site_.state;
   uint64_t& outage = site_.edits.outage;
   const Instant now = site_.env.now();
@@ -101,13 +102,16 @@ bool Pruner::keeps_deletion(const CellMetadata& metadata) {
 void Pruner::prune_last_candidate() {
   const OwnedKey name = std::move(candidates_.back());
   candidates_.pop_back();
-  if (std::ranges::any_of(site_.edits.outboxes, [&](Outbox* outbox) { return outbox->may_hold(name); })) {
+  const Round horizon = site_.state.horizon();
+  KeyStore& key = site_.store.open(name);
+  const KeyHeader header = load_header(key.header(), horizon);
+  // A pruned put can only be ended for good, so a peer must first have had its chance to cancel an eviction.
+  if ((header.eviction && header.eviction->time > acknowledged_) ||
+      std::ranges::any_of(site_.edits.outboxes, [&](Outbox* outbox) { return outbox->may_hold(name); })) {
     cell_cursor_ = 0;
     has_work_ = true;
     return;
   }
-  const Round horizon = site_.state.horizon();
-  KeyStore& key = site_.store.open(name);
   CellList pruned, reset;
   cell_cursor_ = key.scan_cell_metadata(cell_cursor_, [&](Cell cell, std::string_view bytes) {
     --credit_;
@@ -121,7 +125,6 @@ void Pruner::prune_last_candidate() {
   }
   bool changed = pruned.size() > 0;
   if (cell_cursor_ == 0 && !key.has_cell_metadata() && !key.type()) {
-    const KeyHeader header = load_header(key.header(), horizon);
     const Verdict verdict = header.clear && header.clear->time != 0 ? Verdict::keep : judge(header.string);
     if (verdict == Verdict::reset_tally) reset.add(kStringCell);
     if (verdict == Verdict::prune && !keeps_deletion(header.string)) {

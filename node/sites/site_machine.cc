@@ -82,8 +82,7 @@ bool SiteMachine::poll() {
     if (peer.link && peer.link->exchange) has_more |= peer.link->exchange->send();
     peer.log_reason();
   }
-  const auto [members, linked] = count_members([](const Exchange&) { return true; });
-  pruner_.poll(linked < members && !handshake_.syncing());
+  poll_pruner();
   poll_start_wait();
   site_.rounds.propagate();
   announce_time();
@@ -99,6 +98,15 @@ void SiteMachine::poll_rounds() {
   for (Peer& peer : peers_) {
     if (is_old(peer) && site_.state.needs_version_2()) peer.close_link("the peer runs 0.5.0; upgrade it");
   }
+}
+
+void SiteMachine::poll_pruner() {
+  HybridTime acknowledged = kLargestCount;
+  for (const Peer& peer : peers_) {
+    if (peer.link && peer.link->exchange) acknowledged = std::min(acknowledged, peer.link->exchange->acknowledged());
+  }
+  const auto [members, linked] = count_members([](const Exchange&) { return true; });
+  pruner_.poll(linked < members && !handshake_.syncing(), acknowledged);
 }
 
 std::pair<size_t, size_t> SiteMachine::count_members(bool (*holds)(const Exchange&)) const {

@@ -118,6 +118,7 @@ class SiteMachine {
   void announce_readiness();
   void announce_time();
   void poll_rounds();
+  void poll_pruner();
   // Returns how many other members there are, and how many of them have an exchange for which this is true.
   std::pair<size_t, size_t> count_members(bool (*holds)(const Exchange&)) const;
   void choose_relaying();

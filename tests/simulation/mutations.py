@@ -201,7 +201,7 @@ MUTATIONS = [
     Mutation("removal-wins-by-the-clock", SITES, CELL_MERGE, "!each.removes || input_.type <= CellType::json", "true"),
     Mutation("write-does-not-cancel-an-eviction", SITES, KEY_MERGE, "return written_cells > ended_cells;", "return false;"),
     Mutation("old-values-are-not-restored", SITES, KEY_MERGE, "if (merge.evicts && merge.restores) restore_old_values();", ""),
-    Mutation("restoration-undoes-a-removal", SITES, CELL_MERGE, "if (put.restores || put.stamp", "if (true || put.stamp"),
+    Mutation("restoration-undoes-a-removal", SITES, CELL_MERGE, "if (put.restores() || put.stamp", "if (true || put.stamp"),
     # Survivors prune their metadata, and nothing that they have removed returns.
     Mutation("survivor-never-prunes", SITE_SCENARIOS, PRUNING, "prunes ? Verdict::prune : Verdict::keep", "Verdict::keep"),
     Mutation("old-removals-are-pruned", SITES, PRUNING, "metadata.outage != site_.edits.outage || ", ""),

@@ -40,6 +40,7 @@ size_t Oracle::note(Key key, Write write, Writes& known) {
   History& history = keys_[OwnedKey(key)];
   const bool names_cell = write.kind == Write::Kind::put || write.kind == Write::Kind::add;
   (names_cell ? history.of_cell[write.cell] : history.of_header).set(number);
+  history.clears.set(number, write.kind == Kind::clear);
   const auto stamp_of = [&](size_t other) { return writes_[other].stamp; };
   history.writes.insert(std::ranges::upper_bound(history.writes, write.stamp, {}, stamp_of), number);
   write.seen = known;
@@ -215,9 +216,13 @@ Result<> Oracle::check_restorations(MemoryStore& store, const Writes& known, Wal
   for (const auto& [key, history] : keys_) {
     for (const size_t number : history.pruned ? std::vector<size_t>() : cancelling_writes(history, known)) {
       const Write& write = writes_[number];
-      const auto is_clear = [&](size_t other) { return writes_[other].kind == Kind::clear; };
       const Writes unseen = known & ~write.seen;
-      if ((write.expiry && now > *write.expiry) || std::ranges::any_of(known_of(history, unseen), is_clear)) continue;
+      const auto has_other_clears = [&](size_t other) {
+        const Write& each = writes_[other];
+        return each.kind == Kind::clear || (each.kind == Kind::evict && !includes(each.seen, history.clears & known));
+      };
+      if ((write.expiry && now > *write.expiry) || std::ranges::any_of(known_of(history, unseen), has_other_clears))
+        continue;
       for (const auto& [cell, writes] : history.of_cell) {
         const auto then = promised(history, cell, write.seen);
         const bool had_value = then && then->certain_puts.any() && !then->allows(std::nullopt);

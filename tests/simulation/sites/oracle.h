@@ -3,7 +3,8 @@
 // Its rules are those that an application would state:
 //   - What a client has overwritten or removed does not return.
 //   - A put or increment that no removal has seen is still there, unless a later concurrent put has replaced it.
-//   - An eviction leaves what it has not seen. If there is such a write, the key keeps everything that this write had seen.
+//   - An eviction leaves what it has not seen. If there is such a write, the key keeps everything that this write had seen,
+//     unless it has been deleted or created concurrently.
 //   - A string's deletion, and every put or DEL of merge version 1, also removes what is earlier by the clock.
 #pragma once
 
@@ -60,7 +61,7 @@ class Oracle {
  private:
   struct History {
     std::vector<size_t> writes;  // ordered by their stamps
-    Writes of_header;
+    Writes of_header, clears;
     std::map<OwnedCell, Writes, std::less<>> of_cell;
     bool pruned = false;
     // A pruned removal is not sent on new site links, so it is lost with its site even if later writes had arrived.

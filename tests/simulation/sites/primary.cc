@@ -242,7 +242,7 @@ void Primary::end_merge() {
 void Primary::note_removals(Key key) {
   for (const auto& [cell, metadata] : unsettled_cells(data, key)) {
     const std::optional<Put>& put = metadata.put;
-    if (!put || put->restores || put->stamp.writer != machine->term().writer || put->stamp.time <= clock_before_merge_)
+    if (!put || put->implied || put->stamp.writer != machine->term().writer || put->stamp.time <= clock_before_merge_)
       continue;
     if (data.store.open(key).type() <= cell.type)
       world.fail("a merge removes a cell that has not lost to another type");
