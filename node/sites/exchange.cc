@@ -34,7 +34,6 @@ Exchange::Exchange(SiteContext& site, std::string_view peer, const ConnectionPai
 Exchange::~Exchange() {
   std::erase(site_.edits.outboxes, &outbox_);
   site_.mesh.link_closed(peer_writer_);
-  site_.edits.outage = 0;  // The peer has what has been written so far, so it will need its removal.
 }
 
 void Exchange::resend() {
@@ -103,9 +102,10 @@ void Exchange::begin_batch(bool has_new_reports) {
     std::erase_if(batch_reports_, [&](const auto& each) { return each.first != site_.state.name; });
 }
 
-Routing Exchange::routing(const Packet& packet) const {
+Routing Exchange::routing(const Packet& packet) {
   Routing routing{site_.mesh.is_steady(), site_.state.version_2_until, packet.ends_batch ? batch_written_ : 0};
   if (!site_.edits.relays && !packet.keys.empty()) routing.after = site_.mesh.merged();
+  routing.wants_scan = outbox_.take_lost_removal();
   return routing;
 }
 
@@ -114,6 +114,7 @@ Result<Exchange::Reception> Exchange::receive(const Packet& packet) {
   site_.rounds.heard_from(peer_);
   received_at_ = site_.env.now();
   awaited_.clear();
+  if (packet.routing && packet.routing->wants_scan) outbox_.scan_again();
   peer_mesh_is_steady_ = packet.routing && packet.routing->mesh_is_steady;
   site_.clock.confirm(to_wall(packet.clock));
   Reception reception = merge_if_possible(packet);
@@ -195,9 +196,11 @@ void Exchange::merge(const Packet& packet) {
     site_.record.state_changed();
   }
   const WallTime wall = site_.clock.now();
+  // Such sites do not link, but a peer may have evicted keys before its settings were corrected.
+  const bool refuses_evictions = site_.options.never_evicts && !caught_up_;
   Decoder keys(packet.keys);
   for (KeyChange change; read_key_change(keys, site_.store.databases(), change);) {
-    KeyEditor(site_.edits, change.key, wall).merge(change, &outbox_);
+    KeyEditor(site_.edits, change.key, wall).merge(change, &outbox_, refuses_evictions);
   }
   caught_up_ |= packet.ends_batch;
   if (packet.ends_batch && packet.routing) site_.mesh.batch_merged(peer_writer_, packet.routing->written);

@@ -47,7 +47,7 @@ class Exchange {
 
  private:
   void begin_batch(bool has_new_reports);
-  Routing routing(const Packet& packet) const;
+  Routing routing(const Packet& packet);
   Result<> check(const Packet& packet) const;
   bool waits_for_earlier_writes(const Packet& packet);
   Reception merge_if_possible(const Packet& packet);

@@ -11,6 +11,7 @@ namespace {
 
 // After a clear that changes more cells, it takes less memory to send all cells than to list them in each outbox.
 constexpr size_t kMostListedCells = 4096;
+constexpr Round kRoundsOnTheWay = 3;
 
 // No later clear changes such a cell.
 bool is_spent(const CellMetadata& metadata) {
@@ -31,10 +32,10 @@ KeyEditor::KeyEditor(EditContext& context, Key key, WallTime wall)
   is_new_ = bytes.empty();
   if (is_new_) {
     header_.expiry = store_.expiry();
-    if (context_.outage != 0 && !store_.type()) header_.string.outage = context_.outage;
+    if (context_.stall.now != 0 && !store_.type()) header_.string.born = context_.stall.now;
   } else {
     load_header(bytes, horizon_, header_);
-    if (header_.string.outage != context_.outage) header_.string.outage = 0;
+    header_.string.born = context_.stall.keep(header_.string.born);
   }
 }
 
@@ -55,7 +56,7 @@ KeyEditor::~KeyEditor() {
 }
 
 void KeyEditor::opened_late(bool key_existed) {
-  if (is_new_) header_.string.outage = key_existed ? 0 : context_.outage;
+  if (is_new_) header_.string.born = key_existed ? 0 : context_.stall.now;
 }
 
 HybridTime KeyEditor::issue_time() { return context_.last_written = context_.state.clock.issue(wall_); }
@@ -73,9 +74,9 @@ CellMetadata KeyEditor::load(Cell cell) {
 
 CellMetadata KeyEditor::load_to_change(Cell cell) {
   CellMetadata metadata = load(cell);
-  if (cell.type == CellType::string || metadata.outage == context_.outage) return metadata;
-  const bool is_new = context_.outage != 0 && metadata.empty() && (cleared_ || !store_.value(cell));
-  metadata.outage = is_new ? context_.outage : 0;
+  if (cell.type == CellType::string) return metadata;
+  const bool is_new = context_.stall.now != 0 && metadata.empty() && (cleared_ || !store_.value(cell));
+  metadata.born = is_new ? context_.stall.now : context_.stall.keep(metadata.born);
   return metadata;
 }
 
@@ -117,14 +118,14 @@ void KeyEditor::write(Cell cell, bool removes) {
   }
   // Only a push creates a list's element, so there is no need to look it up.
   CellMetadata metadata = cell.type == CellType::list ? load(cell) : load_to_change(cell);
-  if (metadata.outage != context_.outage) metadata.outage = 0;
+  metadata.born = context_.stall.keep(metadata.born);
   add_put(metadata, removes);
   save(cell, std::move(metadata));
 }
 
 std::string KeyEditor::push(ListEnd end) {
   std::string position = pushed_position(end, context_.state.clock.issue(wall_), context_.writer);
-  CellMetadata metadata{.outage = context_.outage};
+  CellMetadata metadata{.born = context_.stall.now};
   add_put(metadata, false);
   save({CellType::list, position}, std::move(metadata));
   return position;
@@ -192,9 +193,12 @@ void KeyEditor::end_cells(Fate fate) {
     // A put of merge version 1 does not say whether it is a removal.
     const bool has_value = metadata.put && (metadata.put->stamp == metadata.floor ? store_.value(cell).has_value()
                                                                                   : !metadata.put->removes);
+    // A cancelled tally does not say why it was cancelled. And the end of an old put may settle on its way, after the peer
+    // has learned of the clear from a third site and spared that put.
+    const bool needs_own_put =
+        has_value ? metadata.put->stamp.round + kRoundsOnTheWay < context_.state.round : metadata.has_increments();
     if (metadata.put) metadata.end_put(has_value ? fate : Fate::removed);
-    if (!has_value && metadata.has_increments())
-      metadata.add_put({.stamp = stamp(), .fate = fate, .removes = true, .implied = true});
+    if (needs_own_put) metadata.add_put({.stamp = stamp(), .fate = fate, .removes = true, .implied = true});
     metadata.cleared = must_travel_with_clear(cell, metadata);
     metadata.cancel_increments();
   });
@@ -258,7 +262,7 @@ void KeyEditor::create(CellType type) {
 }
 
 bool KeyEditor::is_expired(std::optional<WallTime> expiry) const {
-  return expiry && *expiry < to_wall(context_.state.clock.now(wall_));
+  return expiry && *expiry < to_wall(context_.state.clock.now(context_.wall_now()));
 }
 
 void KeyEditor::set_expiry(std::optional<WallTime> expiry) {

@@ -25,17 +25,27 @@
 
 namespace holdfast::node::sites {
 
+// The time for which the current round has been overdue. Both times are 0 while it is not. See pruning.h.
+struct Stall {
+  HybridTime began = 0;
+  HybridTime now = 0;  // It moves only when a site link has closed.
+
+  // Returns the time if it belongs to this stall, and otherwise 0.
+  HybridTime keep(HybridTime born) const { return began != 0 && born >= began ? born : 0; }
+};
+
 // What the editors of one primary share.
 struct EditContext {
   SiteStore& store;
   SiteState& state;
   StateRecordWriter& record;
   ClearIndex clears;
+  std::function<WallTime()> wall_now;  // by which keys expire, even if no peer has confirmed it
   WriterId writer = 0;
   std::vector<Outbox*> outboxes;
   std::string scratch;
-  bool relays = true;           // Merged changes go to the other peers; see mesh.h.
-  uint64_t outage = 0;          // see pruning.h
+  bool relays = true;  // Merged changes go to the other peers; see mesh.h.
+  Stall stall;
   HybridTime last_written = 0;  // the time of this writer's last put or increment
   uint64_t saves = 0;           // of headers and cells
 };
@@ -75,7 +85,8 @@ class KeyEditor {
   void reset_tally(Cell cell);
 
   // Merges a change into the metadata and the value. Whatever was new is relayed to all outboxes except `source`.
-  void merge(const KeyChange& theirs, const Outbox* source);
+  // With `refuses_evictions`, this site cancels every eviction of a key that has not expired.
+  void merge(const KeyChange& theirs, const Outbox* source, bool refuses_evictions = false);
 
   // Returns the stamp of this editor's puts and expiry. Other sites see only the editor's result, so these can share a stamp.
   const Stamp& stamp();
@@ -88,7 +99,7 @@ class KeyEditor {
   bool has_version_2() const { return context_.state.merge_version >= 2; }
   bool is_expired(std::optional<WallTime> expiry) const;
   CellMetadata load(Cell cell);
-  // Also notes the outage in which a missing cell gets its first metadata. The cell must not have changed yet.
+  // Also notes the stall in which a missing cell gets its first metadata. The cell must not have changed yet.
   CellMetadata load_to_change(Cell cell);
   void save(Cell cell, CellMetadata metadata);
   void note_string_change();
@@ -105,7 +116,7 @@ class KeyEditor {
     bool evicts = false;    // Its eviction is new here.
     bool restores = false;  // This site cancels that eviction, or another one that it has just heard of.
   };
-  bool cancels_eviction(const Merge& merge);
+  bool cancels_eviction(const Merge& merge, bool always);
   void merge_expiry(const KeyHeader& theirs);
   void remove_old_values(bool ends_restorations);
   void merge_cell(const CellChange& theirs, const Merge& merge);

@@ -10,14 +10,14 @@
 
 namespace holdfast::node::sites {
 
-void KeyEditor::merge(const KeyChange& theirs, const Outbox* source) {
+void KeyEditor::merge(const KeyChange& theirs, const Outbox* source, bool refuses_evictions) {
   source_ = source;
   const KeyHeader& header = theirs.header;
   const SiteState& state = context_.state;
   const bool clears = header.clear > header_.clear && state.is_recent(header.clear->round);
   Merge merge{theirs, header.eviction > header_.eviction && state.is_recent(header.eviction->round)};
   // If the clears differ, the values may have been deleted before they were evicted.
-  merge.restores = header.eviction && header.clear == header_.clear && cancels_eviction(merge);
+  merge.restores = header.eviction && header.clear == header_.clear && cancels_eviction(merge, refuses_evictions);
 
   if (clears) header_.clear = header.clear;
   if (merge.evicts) {
@@ -33,7 +33,7 @@ void KeyEditor::merge(const KeyChange& theirs, const Outbox* source) {
   if (changed_ && store_.type() && store_.expiry() != header_.expiry) store_.set_expiry(header_.expiry);
 }
 
-bool KeyEditor::cancels_eviction(const Merge& merge) {
+bool KeyEditor::cancels_eviction(const Merge& merge, bool always) {
   const KeyHeader& header = merge.theirs.header;
   const bool takes_expiry = header.expiry_stamp > header_.expiry_stamp && header.expiry_stamp->round > horizon_;
   if (!store_.type() || is_expired(takes_expiry ? header.expiry : header_.expiry)) return false;
@@ -47,7 +47,7 @@ bool KeyEditor::cancels_eviction(const Merge& merge) {
     ++ended_cells;
     evicts |= std::ranges::count(cell.metadata.ended, Fate::evicted, &Put::fate) > 0;
   });
-  if (!evicts) return false;
+  if (!evicts || always) return evicts;
   if (header_.expiry_stamp && header_.expiry_stamp->time > header.eviction->expiry_seen) return true;
   size_t written_cells = survives(header_.string, {}) ? 1 : 0;
   for (const Cell cell : store_.cells_with_metadata()) written_cells += survives(load(cell), {}) ? 1 : 0;
@@ -130,18 +130,18 @@ void KeyEditor::merge_cell(const CellChange& theirs, const Merge& merge) {
 std::optional<std::string> KeyEditor::evicted_value(const CellChange& theirs) {
   const CellMetadata own = load(theirs.cell);
   const Put* last = nullptr;
-  bool evicts_increments = false;
+  bool is_evicted = false;
   for (const Put& put : theirs.metadata.ended) {
     const bool is_known = own.covers(put) || (put.removes && own.put && own.put->stamp == put.stamp);
     if (is_known || (put.restores() && put.fate == Fate::removed)) continue;
     if (put.implied && put.removes) {
       if (put.fate == Fate::removed) return std::nullopt;
-      evicts_increments = true;
+      is_evicted = true;
     } else if (last == nullptr || put.stamp > last->stamp) {
       last = &put;
     }
   }
-  if (theirs.metadata.put || (last != nullptr ? last->fate != Fate::evicted : !evicts_increments)) return std::nullopt;
+  if (theirs.metadata.put || (last != nullptr ? last->fate != Fate::evicted : !is_evicted)) return std::nullopt;
   // The peer may have overwritten the cell before it evicted the key. An element then gets its old value back, so that
   // the collection is whole, but an overwritten string must not return.
   const bool is_overwritten = last != nullptr && (!own.put || own.put->stamp != last->stamp);

@@ -17,6 +17,7 @@ void Mesh::link_opened(WriterId peer) { merged_.push_back({peer}); }
 
 void Mesh::link_closed(WriterId peer) {
   if (const auto at = std::ranges::find(merged_, peer, &Written::writer); at != merged_.end()) merged_.erase(at);
+  ++closed_links_;
   complete_since_.reset();
 }
 

@@ -25,6 +25,7 @@ class Mesh {
 
   void link_opened(WriterId peer);
   void link_closed(WriterId peer);
+  uint64_t closed_links() const { return closed_links_; }
   void batch_merged(WriterId peer, HybridTime written);
   // Returns what has been merged from each linked peer.
   const std::vector<Written>& merged() const { return merged_; }
@@ -33,6 +34,7 @@ class Mesh {
 
  private:
   std::vector<Written> merged_;
+  uint64_t closed_links_ = 0;
   View view_ = 0;
   std::optional<Round> complete_since_;
   bool steady_ = false;

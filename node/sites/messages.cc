@@ -63,6 +63,7 @@ void put_body(std::string& to, const Packet& packet) {
     put_word(to, written.writer);
     put_number(to, written.time);
   }
+  put_number(to, packet.routing->wants_scan);
 }
 
 void put_body(std::string& to, const SnapshotPiece& piece) {
@@ -134,6 +135,7 @@ Routing read_routing(Decoder& from, const Packet& packet) {
   from.require(routing.version_2_until <= packet.highest_round + kVersion2Rounds);
   routing.after.resize(from.up_to(kMaxMembers));
   for (Written& written : routing.after) written = {from.word(), from.number()};
+  routing.wants_scan = from.flag();
   return routing;
 }
 

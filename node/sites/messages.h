@@ -80,6 +80,7 @@ struct Routing {
   Round version_2_until = 0;    // as in the site state
   HybridTime written = 0;       // At the end of a batch, the sender's writes up to this time have been sent.
   std::vector<Written> after;   // what the sender has merged from other sites, unless it relays that
+  bool wants_scan = false;      // The sender has pruned a removal without sending it.
 };
 
 struct Packet {

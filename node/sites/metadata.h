@@ -25,7 +25,7 @@ struct Put {
   Fate fate = Fate::current;
   bool removes = false;  // It leaves the cell without a value.
   // No client has named this cell. Either it is a restoration, which repeats a value whose eviction was cancelled and yields
-  // to every client's write. Or it only shows by its fate whether the cell's increments were evicted or removed.
+  // to every client's write. Or it only shows by its fate whether a clear has evicted or removed the cell.
   bool implied = false;
 
   bool restores() const { return implied && !removes; }
@@ -42,9 +42,9 @@ struct CellMetadata {
   std::vector<Put> ended;  // the other puts, ordered by their IDs
   // The last put of merge version 1, which replaces all puts with lower stamps without naming them. Its time may be 0.
   Stamp floor;
-  // If the cell or key had neither a value nor metadata at some time in an outage, this is the outage's ID. See
-  // pruning.h. It is not sent to peers.
-  uint64_t outage = 0;
+  // About when the cell or key last had neither a value nor metadata, if that was while the round was overdue. Otherwise
+  // 0. It is not sent to peers. See pruning.h.
+  HybridTime born = 0;
   // A clear has covered this cell. It spares cells with puts, so the cell must be sent with it.
   bool cleared = false;
 

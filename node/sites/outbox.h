@@ -29,6 +29,7 @@ class Outbox {
   void add(Key key, const ChangedParts& parts);
   // Drops all names, and makes the next batch a scan again.
   void restart();
+  void scan_again() { needs_scan_ = true; }  // after the current batch
   // If the queue of keys and cells exceeds this size, it stops growing, and the next batch is a scan.
   void limit(size_t bytes);
 
@@ -36,6 +37,9 @@ class Outbox {
   bool within_batch() const { return scanning_ || queued_in_batch_ > 0 || !begun_.empty(); }
   // Returns whether some change of this key may not have been sent yet.
   bool may_hold(Key key) { return needs_scan_ || scanning_ || contains(key); }
+  // The peer will not be sent some removal, so it has to send its metadata again. That request is taken only once.
+  void lose_removal() { has_lost_removal_ = true; }
+  bool take_lost_removal() { return std::exchange(has_lost_removal_, false); }
   // Makes the changes so far the current batch. Requires that the previous one has ended.
   void begin_batch();
   // Returns the batch's next key changes. It stops once they have `bytes`, but does not divide a cell or a clear.
@@ -88,6 +92,7 @@ class Outbox {
   std::vector<Begun> begun_;  // keys from the scan, or one that is partly sent
   bool needs_scan_ = true;
   bool scanning_ = false;
+  bool has_lost_removal_ = false;
   uint64_t cursor_ = 0;
 };
 

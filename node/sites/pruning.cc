@@ -14,26 +14,48 @@ constexpr size_t kMostKeptDeletions = 10'000, kLimitPerKeptDeletion = 1600;
 
 }  // namespace
 
-void Pruner::poll(bool member_is_absent, HybridTime acknowledged) {
-  acknowledged_ = acknowledged;
+// A cache forgets its peer instead.
+bool Pruner::is_urgent(const SiteOptions& options, const SiteStore& store) {
+  return !options.relinks() && store.metadata_bytes() >= options.metadata_limit / 2;
+}
+
+void Pruner::track_stall() {
   const SiteState& state = site_.state;
-  uint64_t& outage = site_.edits.outage;
   const Instant now = site_.env.now();
-  const int64_t elapsed_ms = count_ms(now - std::exchange(polled_at_, now));
-  const auto saves = static_cast<int64_t>(site_.edits.saves - std::exchange(saves_, site_.edits.saves));
-  if (!member_is_absent || state.merge_version < 2 || site_.rounds.superseded() || round_ != state.highest_round) {
-    outage = 0;
-    round_ = state.highest_round;
+  Stall& stall = site_.edits.stall;
+  const bool is_overdue = due_since_ && now - *due_since_ >= kOverdueAfter;
+  const bool has_lost_link = std::exchange(closed_links_, site_.mesh.closed_links()) != site_.mesh.closed_links();
+  if (std::exchange(round_, state.highest_round) != state.highest_round || state.merge_version < 2 ||
+      site_.rounds.superseded()) {
+    follows_stall_ = is_overdue;
+    due_since_.reset();
+    stall = {};
     return;
   }
-  if (outage == 0) {
-    if (site_.rounds.waited() < kOutageAfter) return;
-    outage = site_.state.clock.issue(site_.clock.now());
+  if (!due_since_ && site_.rounds.waited() > Nanos(0)) due_since_ = now;
+  if (stall.began != 0) {
+    if (has_lost_link) stall.now = site_.state.clock.issue(site_.clock.now());
+  } else if (is_overdue || (due_since_ && follows_stall_)) {
+    stall.began = stall.now = site_.state.clock.issue(site_.clock.now());
     candidates_.clear();
     scans_keys_ = false;
     key_cursor_ = cell_cursor_ = 0;
   }
+}
+
+void Pruner::poll(bool member_is_absent, HybridTime acknowledged) {
+  const Instant now = site_.env.now();
+  const int64_t elapsed_ms = count_ms(now - std::exchange(polled_at_, now));
+  const auto saves = static_cast<int64_t>(site_.edits.saves - std::exchange(saves_, site_.edits.saves));
+  track_stall();
+  if (site_.edits.stall.began == 0) return;
   has_work_ |= saves > 0;
+  // A scan that began as an urgent one finishes as one, or the metadata would stay at the threshold.
+  const bool is_scanning = scans_keys_ || !candidates_.empty();
+  urgent_ = (urgent_ && is_scanning) || is_urgent(site_.options, site_.store);
+  if (!member_is_absent && !urgent_) return;
+  acknowledged_ = acknowledged;
+  candidate_is_sent_ = false;
   credit_ += saves * kVisitsPerSave + std::min(elapsed_ms * kVisitsPerMs, kMostVisitsByTime);
   while (credit_ > 0) {
     --credit_;
@@ -79,16 +101,21 @@ void Pruner::scan_keys() {
 // A tally must come to zero at its writer first. That writer could otherwise continue it without the cancellation.
 Pruner::Verdict Pruner::judge(const CellMetadata& metadata) const {
   const SiteState& state = site_.state;
-  if (metadata.outage != site_.edits.outage || metadata.floor.time != 0 || metadata.has_increments() ||
+  const Stall& stall = site_.edits.stall;
+  if (metadata.born < (urgent_ ? stall.began : stall.now) || metadata.floor.time != 0 || metadata.has_increments() ||
       (metadata.put && !metadata.put->removes)) {
     return Verdict::keep;
   }
-  const auto is_received = [&](const Put& put) { return state.has_received(put.stamp.writer, put.stamp.time); };
+  // An older put may have been pruned and ended again before. It would settle at its other site before it comes back.
+  const auto has_time = [&](Round round) { return round >= state.highest_round - 1; };
+  const auto is_received = [&](const Put& put) {
+    return has_time(put.stamp.round) && state.has_received(put.stamp.writer, put.stamp.time);
+  };
   bool prunes = (!metadata.put || is_received(*metadata.put)) && std::ranges::all_of(metadata.ended, is_received);
   for (const Tally& tally : metadata.tallies) {
     const bool is_zero = tally.made.sum == Amount();
     if (!is_zero && tally.writer == site_.edits.writer) return Verdict::reset_tally;
-    prunes = prunes && is_zero && state.has_received(tally.writer, tally.made.count);
+    prunes = prunes && is_zero && has_time(tally.round) && state.has_received(tally.writer, tally.made.count);
   }
   return prunes ? Verdict::prune : Verdict::keep;
 }
@@ -99,18 +126,27 @@ bool Pruner::keeps_deletion(const CellMetadata& metadata) {
   return metadata.put && kept_deletions_++ < most;
 }
 
-void Pruner::prune_last_candidate() {
-  const OwnedKey name = std::move(candidates_.back());
+// A peer must have had its chance to cancel an eviction, because a pruned put can only be ended for good.
+bool Pruner::is_unsent(Key key, const KeyHeader& header) const {
+  return (header.eviction && header.eviction->time > acknowledged_) ||
+         std::ranges::any_of(site_.edits.outboxes, [&](Outbox* outbox) { return outbox->may_hold(key); });
+}
+
+void Pruner::drop_last_candidate() {
   candidates_.pop_back();
+  cell_cursor_ = 0;
+  candidate_is_sent_ = false;
+}
+
+void Pruner::prune_last_candidate() {
+  const Key name = candidates_.back();
   const Round horizon = site_.state.horizon();
   KeyStore& key = site_.store.open(name);
   const KeyHeader header = load_header(key.header(), horizon);
-  // A pruned put can only be ended for good, so a peer must first have had its chance to cancel an eviction.
-  if ((header.eviction && header.eviction->time > acknowledged_) ||
-      std::ranges::any_of(site_.edits.outboxes, [&](Outbox* outbox) { return outbox->may_hold(name); })) {
-    cell_cursor_ = 0;
+  candidate_is_sent_ = candidate_is_sent_ || !is_unsent(name, header);
+  if (!candidate_is_sent_ && !urgent_) {
     has_work_ = true;
-    return;
+    return drop_last_candidate();
   }
   CellList pruned, reset;
   cell_cursor_ = key.scan_cell_metadata(cell_cursor_, [&](Cell cell, std::string_view bytes) {
@@ -135,9 +171,12 @@ void Pruner::prune_last_candidate() {
   if (changed) {
     site_.record.add_header(name, key.header());
     site_.edits.clears.take(name);
+    for (Outbox* outbox : site_.edits.outboxes) {
+      if (!candidate_is_sent_ && outbox->may_hold(name)) outbox->lose_removal();
+    }
   }
   for (const Cell cell : reset) KeyEditor(site_.edits, name, site_.clock.now()).reset_tally(cell);
-  if (cell_cursor_ != 0) candidates_.push_back(name);
+  if (cell_cursor_ == 0) drop_last_candidate();
 }
 
 }  // namespace holdfast::node::sites

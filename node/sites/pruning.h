@@ -1,12 +1,16 @@
-// Keeps the metadata in proportion to the data while a member is unreachable, so that no round can settle it.
+// Keeps the metadata in proportion to the data while a round is overdue, so that nothing can settle.
 //
-// An outage lasts while the rounds wait for a member without a site link, and no site link closes. Whatever is both created
-// and removed within one outage is pruned, once the linked peers have been sent its removal. The absent site has almost
-// certainly never seen it. If some site does have it, that site will send it on its next site link. SiteState::received
-// then shows that it has been here before, so the merge removes it again, at all sites.
+// Whatever is both created and removed within one such stall can be pruned. A site that still has it will send it on its next
+// site link, or when it is asked to. SiteState::received then shows that it has been here before, so the merge removes it
+// again, at all sites.
+//
+// That site serves the value for one more round trip, and can no longer cancel its eviction. So normally, a site prunes only
+// while a member is absent, only what that member cannot have had from it, and only once the linked peers have been sent the
+// removal. It drops these conditions rather than refuse writes because of a slow or unsteady peer.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "node/sites/site_context.h"
@@ -16,34 +20,45 @@ namespace holdfast::node::sites {
 class Pruner {
  public:
   // Healthy rounds can take a second, because each waits for an fsync.
-  static constexpr Millis kOutageAfter{2000};
+  static constexpr Millis kOverdueAfter{2000};
 
   explicit Pruner(SiteContext& site) : site_(site) {}
 
-  // Begins and ends outages, and prunes in proportion to the writes and the time since the previous call. All linked
+  // Begins and ends stalls, and prunes in proportion to the writes and the time since the previous call. All linked
   // peers have merged this site's changes up to `acknowledged`.
   void poll(bool member_is_absent, HybridTime acknowledged);
+  // Returns whether the metadata is so large that the usual conditions are dropped.
+  static bool is_urgent(const SiteOptions& options, const SiteStore& store);
 
  private:
+  enum class Verdict : uint8_t { keep, reset_tally, prune };
+
+  void track_stall();
   bool begin_scan();
   void scan_keys();
+  bool is_unsent(Key key, const KeyHeader& header) const;
   void prune_last_candidate();
+  void drop_last_candidate();
   bool keeps_deletion(const CellMetadata& metadata);
-  enum class Verdict : uint8_t { keep, reset_tally, prune };
   Verdict judge(const CellMetadata& metadata) const;
 
   SiteContext& site_;
-  Round round_ = 0;  // the highest known one when the outage began
-  Instant polled_at_, scan_began_at_;
+  Round round_ = 0;  // the highest known one
+  std::optional<Instant> due_since_;
+  bool follows_stall_ = false;  // The previous round was overdue too.
+  uint64_t closed_links_ = 0;
+  bool urgent_ = false;
   HybridTime acknowledged_ = 0;
+  Instant polled_at_, scan_began_at_;
   uint64_t saves_ = 0;
   int64_t credit_ = 0;  // the number of entries that may be visited
   bool has_work_ = false;
   bool scans_keys_ = false;
   uint64_t key_cursor_ = 0;
-  uint64_t cell_cursor_ = 0;  // within the last candidate
   std::vector<OwnedKey> candidates_;
-  size_t kept_deletions_ = 0;  // in this scan
+  uint64_t cell_cursor_ = 0;        // within the last candidate
+  bool candidate_is_sent_ = false;  // apart from the tallies that this poll has reset
+  size_t kept_deletions_ = 0;       // in this scan
 };
 
 }  // namespace holdfast::node::sites

@@ -32,7 +32,7 @@ struct SiteContext {
   StateRecordWriter record;
   ConfirmedClock clock{env, options};
   Rounds rounds{env, store, state, record, clock};
-  EditContext edits{store, state, record, ClearIndex(options.min_spent_cells)};
+  EditContext edits{store, state, record, ClearIndex(options.min_spent_cells), [this] { return this->env.wall_now(); }};
   PublicationCounts publications;
   Mesh mesh;
   bool accepted_writes = false;

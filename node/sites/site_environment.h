@@ -31,6 +31,7 @@ struct SiteOptions {
   LimitAction limit_action = LimitAction::refuse;
   Millis start_timeout{5000};
   Millis max_clock_skew{5000};
+  bool never_evicts = false;
   int merge_version = 2;          // the newest that this site allows
   uint64_t protocol_version = 2;  // the newest that it speaks; only tests lower it
   size_t packet_bytes = size_t{1} << 20;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "common/base/assert.h"
-#include "node/sites/merge_version.h"
 
 namespace holdfast::node::sites {
 
@@ -88,48 +87,6 @@ bool SiteMachine::poll() {
   announce_time();
   announce_readiness();
   return has_more;
-}
-
-void SiteMachine::poll_rounds() {
-  const auto is_old = [](const Peer& peer) { return peer.link && peer.link->pair.version < 2; };
-  site_.rounds.poll(
-      allows_version_2(site_.state, site_.options, site_.env.replica_versions(), std::ranges::any_of(peers_, is_old)));
-  if (update_merge_version(site_.state)) site_.record.state_changed();
-  for (Peer& peer : peers_) {
-    if (is_old(peer) && site_.state.needs_version_2()) peer.close_link("the peer runs 0.5.0; upgrade it");
-  }
-}
-
-void SiteMachine::poll_pruner() {
-  HybridTime acknowledged = kLargestCount;
-  for (const Peer& peer : peers_) {
-    if (peer.link && peer.link->exchange) acknowledged = std::min(acknowledged, peer.link->exchange->acknowledged());
-  }
-  const auto [members, linked] = count_members([](const Exchange&) { return true; });
-  pruner_.poll(linked < members && !handshake_.syncing(), acknowledged);
-}
-
-std::pair<size_t, size_t> SiteMachine::count_members(bool (*holds)(const Exchange&)) const {
-  size_t members = 0, found = 0;
-  for (const auto& [name, report] : site_.state.reports) {
-    if (name == site_.state.name || report.standing.forgotten) continue;
-    ++members;
-    const auto peer = std::ranges::find(peers_, name, &Peer::name);
-    found += peer != peers_.end() && peer->link && peer->link->exchange && holds(*peer->link->exchange) ? 1 : 0;
-  }
-  return {members, found};
-}
-
-// This follows the rounds, so that a report with a new view travels after the writes that were not relayed before.
-void SiteMachine::choose_relaying() {
-  const auto [members, working] = count_members([](const Exchange& each) { return each.is_working(); });
-  site_.mesh.poll(members > 1 && working == members, site_.rounds.view(), site_.state.round);
-  const bool relays = !site_.mesh.is_steady() ||
-                      count_members([](const Exchange& each) { return each.peer_mesh_is_steady(); }).second < members;
-  if (std::exchange(site_.edits.relays, relays) || !relays) return;
-  for (Peer& peer : peers_) {
-    if (peer.link && peer.link->exchange) peer.link->exchange->resend();
-  }
 }
 
 void SiteMachine::poll_peer(Peer& peer) {
@@ -389,7 +346,7 @@ const KeyFilter* SiteMachine::keys_to_purge() {
 void SiteMachine::purged() { continuity_.must_purge = awaits_purge_ = false; }
 
 bool SiteMachine::frees_expired(bool memory_is_short) const {
-  return site_.state.merge_version >= 2 && (memory_is_short || site_.edits.outage != 0);
+  return site_.state.merge_version >= 2 && (memory_is_short || site_.edits.stall.began != 0);
 }
 
 // This is no client's write, so a site sync may discard it.

@@ -201,14 +201,16 @@ MUTATIONS = [
     Mutation("removal-wins-by-the-clock", SITES, CELL_MERGE, "!each.removes || input_.type <= CellType::json", "true"),
     Mutation("write-does-not-cancel-an-eviction", SITES, KEY_MERGE, "return written_cells > ended_cells;", "return false;"),
     Mutation("old-values-are-not-restored", SITES, KEY_MERGE, "if (merge.evicts && merge.restores) restore_old_values();", ""),
+    Mutation("old-put-outlives-its-removal", SITE_SCENARIOS, KEY_EDITOR, "kRoundsOnTheWay = 3;", "kRoundsOnTheWay = 30;"),
     Mutation("restoration-undoes-a-removal", SITES, CELL_MERGE, "if (put.restores() || put.stamp", "if (true || put.stamp"),
     # Survivors prune their metadata, and nothing that they have removed returns.
     Mutation("survivor-never-prunes", SITE_SCENARIOS, PRUNING, "prunes ? Verdict::prune : Verdict::keep", "Verdict::keep"),
-    Mutation("old-removals-are-pruned", SITES, PRUNING, "metadata.outage != site_.edits.outage || ", ""),
+    Mutation("old-removals-are-pruned", SITES, PRUNING, "metadata.born < (urgent_ ? stall.began : stall.now)", "false"),
+    Mutation("unsent-removal-is-pruned-silently", SITES, PRUNING, "outbox->lose_removal();", "{}"),
     Mutation("pruned-put-returns", SITES, CELL_MERGE, "input_.state.has_received(put.stamp.writer, put.stamp.time)", "false"),
     Mutation("pruned-increment-returns", SITES, CELL_MERGE, "input_.state.has_received(tally.writer, tally.made.count)", "false"),
     # Sites relay only around a failed site link, and use version 2 only with each other.
-    Mutation("relaying-does-not-resend", SITES, SITE_MACHINE, "peer.link->exchange->resend();", "{}"),
+    Mutation("relaying-does-not-resend", SITES, "node/sites/site_upkeep.cc", "peer.link->exchange->resend();", "{}"),
     Mutation("direct-writes-overtake", SITES, SITE_EXCHANGE, "if (waits_for_earlier_writes(packet)) return {false};", ""),
     Mutation("version-2-begins-early", SITES, "node/sites/merge_version.cc", "all_allow ? 2 : 1", "2"),
     # Sites drop metadata once nothing concurrent can arrive.

@@ -281,6 +281,7 @@ sites::SiteOptions SiteDriver::machine_options() const {
                              .start_timeout = settings_.start_timeout,
                              .max_clock_skew = settings_.max_clock_skew,
                              .eviction = eviction()};
+  options.never_evicts = !options.eviction.is_harsher_than({});
   options.merge_version = settings_.merge_version;
   for (const SitePeer& peer : settings_.peers) {
     if (peer.name != settings_.name) options.peers.push_back(peer.name);

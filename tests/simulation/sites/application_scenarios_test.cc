@@ -128,6 +128,47 @@ TEST(SitesScenario, TheMetadataOfSurvivorsDoesNotGrowWithTheirTraffic) {
   }
 }
 
+TEST(SitesScenario, SurvivorsPruneManyCountersOfOneHash) {
+  play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
+    isolate(s, c);
+    increment(s.at(a));
+    s.pass(Seconds(13));
+    for (int field = 0; field < 300; ++field) {
+      Command command(s.at(a), kCart);
+      command.open(CellType::hash);
+      command.add({CellType::hash, std::to_string(field)}, {1});
+    }
+    Command(s.at(a), kCart).remove();
+    s.pass(Seconds(3));
+    s.expect(s.at(a).data.store.metadata_bytes() < 100 && s.at(b).data.store.metadata_bytes() < 100);
+  });
+}
+
+TEST(SitesScenario, APeerThatIsLinkedButCannotWriteDoesNotStopTheOthers) {
+  play_linked({.faults = Faults::network, .window = 4}, [](Scenario& s) {
+    s.configure([](SiteOptions& options) { options.metadata_limit = 8000; });
+    s.at(b).disk_full = true;
+    for (int request = 0; request < 110 && !s.failed(); ++request) {
+      s.expect(s.at(a).accepts_writes());
+      serve_request(s, a, request);
+      s.turn(Millis(200));
+    }
+  });
+}
+
+TEST(SitesScenario, ASiteThatNeverEvictsRestoresWhatAPeerHasEvictedMeanwhile) {
+  play_linked({.faults = Faults::network}, [](Scenario& s) {
+    s.configure([](SiteOptions& options) { options.never_evicts = true; });
+    set_field(s, a, "order");
+    s.settle();
+    s.partition(a, b);
+    s.pass(Seconds(11));
+    Command(s.at(b), kCart).evict();
+    s.settle();
+    s.expect(size_at(s, b, kCart) == 1);
+  });
+}
+
 // The removal is on its way to the other survivor when their site link fails, and is pruned at its own site.
 TEST(SitesScenario, APrunedRemovalIsRepeatedForASiteThatMissedIt) {
   play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
@@ -194,6 +235,24 @@ TEST(SitesScenario, AWriteWaitsForOneThatItHadSeenOnASlowerSiteLink) {
     s.pass(Millis(200));
     s.expect(s.get(c) == "question" && s.get(c, kCart) == "answer");
   });
+}
+
+// The third site learns of the DEL from a later write, and gets the DEL itself only after the deleted field's put has settled.
+TEST(SitesScenario, ADeletionThatIsOvertakenStillRemovesAnOldElement) {
+  for (Round age = kRoundsKept - 3; age <= kRoundsKept; ++age) {
+    play_linked({.sites = 3, .faults = Faults::network}, [&](Scenario& s) {
+      s.advance_to(s.state(a).round + 6);
+      set_field(s, a, "old");
+      s.advance_to(s.state(a).round + age);
+      s.paths[a][c] = Path::blocked;
+      Command(s.at(a), kCart).remove();
+      s.turn();
+      set_field(s, b, "new");
+      s.pass(Seconds(2));
+      s.settle();
+      s.expect(size_at(s, c, kCart) == 1);
+    });
+  }
 }
 
 TEST(SitesScenario, MergeVersion2BeginsWithTheLastUpgradeAndCanBeLeftAgain) {

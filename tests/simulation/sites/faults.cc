@@ -26,6 +26,7 @@ class RandomHistory : public World {
     if (chance(0.7)) configure([](SiteOptions& options) { options.max_clock_skew = Seconds(100); });
     if (chance(0.7)) configure([](SiteOptions& options) { options.start_timeout = Millis(200); });
     memory_is_short = chance(0.2);
+    if (chance(0.1)) configure([&](SiteOptions& options) { options.never_evicts = chance(0.5); });
     if (chance(0.25)) {
       for (Site& site : sites) {
         if (chance(0.6)) site.options.protocol_version = site.options.merge_version = 1;

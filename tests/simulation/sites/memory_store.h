@@ -128,6 +128,7 @@ class MemoryStore final : public SiteStore, private KeyStore {
     value.cells[std::string(cell.name)] = text;
   }
   void remove_value(Cell cell) override {
+    if (type() == cell.type && !find(key_)->cells.contains(cell.name)) return;
     StoredValue& value = change_existing();
     HOLDFAST_ASSERT(value.type == cell.type);
     value.cells.erase(std::string(cell.name));

@@ -19,7 +19,7 @@ std::vector<OwnedKey> keys_with_metadata(Dataset& data) {
 // Returns whether 0.5.0 could not read this.
 bool needs_version_2(const CellMetadata& metadata) {
   const Put floor{metadata.floor};
-  return !metadata.ended.empty() || metadata.outage != 0 || (metadata.put ? *metadata.put != floor : floor != Put());
+  return !metadata.ended.empty() || metadata.born != 0 || (metadata.put ? *metadata.put != floor : floor != Put());
 }
 
 bool needs_version_2(Dataset& data) {
@@ -89,7 +89,9 @@ void Primary::poll() {
     for (const OwnedKey& key : keys_with_metadata(data))
       before.emplace_back(key, data.store.open(key).cells_with_metadata());
   }
+  const bool was_urgent = Pruner::is_urgent(world.sites[site].options, data.store);
   machine->poll();
+  world.has_pruned_urgently |= was_urgent && !before.empty();
   for (const auto& [key, cells] : before) note_pruning(key, cells);
   end_event();
   Safeguards::check_after_poll(*this);

@@ -254,7 +254,7 @@ void World::check_settled() {
   };
   first.check_against_oracle();
   has_pruned = is_out_of_order = false;
-  if (settings.faults == Faults::network) {
+  if (settings.faults == Faults::network && !has_pruned_urgently) {
     const auto whole = oracle.check_restorations(first.data.store, first.data.writes, latest);
     if (!whole) fail(whole.error().text);
   }

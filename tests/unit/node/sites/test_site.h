@@ -71,7 +71,7 @@ struct TestSite {
   SiteState state{7, "paris", {{"paris", {{1}}}, {"virginia", {{2}, 3, 4, 5}}}, kFirstRound, kFirstRound};
   StateRecordWriter record;
   Outbox outbox;
-  EditContext context{store, state, record, ClearIndex(64), 0, {&outbox}};
+  EditContext context{store, state, record, ClearIndex(64), [this] { return wall; }, 0, {&outbox}};
 };
 
 }  // namespace holdfast::node::sites
