@@ -105,6 +105,8 @@ Oracle::Removals Oracle::removals_of(const History& history, const Writes& known
     if (write.kind != Kind::clear) continue;
     removals.up_to = write.stamp.time;
     removals.cleared |= write.seen;
+    for (const size_t other : known_of(history, known & history.clears & ~write.seen))
+      removals.has_concurrent_clears |= other != number && !writes_[other].seen[number];
   }
   return removals;
 }
@@ -130,10 +132,12 @@ Result<Oracle::Promise> Oracle::promised(const History& history, Cell cell, cons
     const Write& put = writes_[number];
     if (put.kind != Kind::put) continue;
     if (cell.type == CellType::json) may_have_lost |= put.stamp < removals.string_removed;
-    const bool is_gone = decided || removals.cleared[number] || put.stamp.time <= removals.up_to;
+    const bool is_cleared = removals.cleared[number] && !(may_return[number] && removals.has_concurrent_clears);
+    const bool is_gone = decided || is_cleared || put.stamp.time <= removals.up_to;
     if (!is_gone && (!overwritten[number] || may_return[number]) && (put.value || !is_element)) {
       promise.bases.push_back(put.value);
-      decided = !removals.evicted[number] && !overwritten[number] && !may_have_lost && (put.value || !history.pruned);
+      decided = !removals.evicted[number] && !overwritten[number] && !removals.cleared[number] && !may_have_lost &&
+                (put.value || !history.pruned);
       promise.certain_puts.set(number, decided);
     }
     // If this put has met an earlier one at some site, it has replaced that one there, whatever became of it later.
