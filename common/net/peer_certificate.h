@@ -14,7 +14,7 @@ class PeerCertificate {
 
   // Returns the users as whom it may log in, in order. That is none unless tls-auth-clients-user was set for the handshake.
   virtual std::vector<std::string> user_names() const = 0;
-  // Returns whether it is valid for this host name or IP address.
+  // Returns whether it has exactly this host name or IP address. Wildcards do not count.
   virtual bool is_for(std::string_view host) const = 0;
 };
 

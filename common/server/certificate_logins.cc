@@ -27,7 +27,8 @@ void log_refused_certificate(Server& server, const Session& session, std::string
                       .object = "",
                       .user = std::string(user),
                       .client = client_line(server, session),
-                      .at = server.now()});
+                      .at = server.now(),
+                      .updated = server.clock().wall_now()});
 }
 
 bool is_trusted_proxy(const Server& server, const Session& session) {

@@ -74,6 +74,19 @@ std::string quoted_names(std::span<const std::string> names, std::string_view se
   return shown.empty() ? "no host" : fmt::format("{}", fmt::join(shown, separator));
 }
 
+bool matches_host(X509* certificate, std::string_view host, unsigned wildcard_flags) {
+  constexpr int kNoAddress = -2;
+  std::string name(host.substr(0, host.find('%')));  // without the zone of a link-local address
+  if (name.ends_with('.')) name.pop_back();
+  if (name.empty()) return false;
+  int result = X509_check_ip_asc(certificate, name.c_str(), 0);
+  if (result == kNoAddress) {
+    result = X509_check_host(certificate, name.data(), name.size(), wildcard_flags, nullptr);
+  }
+  ERR_clear_error();
+  return result == 1;
+}
+
 class VerifiedCertificate final : public net::PeerCertificate {
  public:
   VerifiedCertificate(X509* owned, config::TlsUserField user_field)
@@ -89,7 +102,10 @@ class VerifiedCertificate final : public net::PeerCertificate {
     return names;
   }
 
-  bool is_for(std::string_view host) const override { return is_valid_for(certificate_.get(), host); }
+  bool is_for(std::string_view host) const override {
+    // OpenSSL would take a leading dot for every name in that domain.
+    return !host.starts_with('.') && matches_host(certificate_.get(), host, X509_CHECK_FLAG_NO_WILDCARDS);
+  }
 
  private:
   const std::unique_ptr<X509, decltype(&X509_free)> certificate_;
@@ -99,16 +115,7 @@ class VerifiedCertificate final : public net::PeerCertificate {
 }  // namespace
 
 bool is_valid_for(X509* certificate, std::string_view host) {
-  constexpr int kNoAddress = -2;
-  std::string name(host.substr(0, host.find('%')));  // without the zone of a link-local address
-  if (name.ends_with('.')) name.pop_back();
-  if (name.empty()) return false;
-  int result = X509_check_ip_asc(certificate, name.c_str(), 0);
-  if (result == kNoAddress) {
-    result = X509_check_host(certificate, name.data(), name.size(), X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, nullptr);
-  }
-  ERR_clear_error();
-  return result == 1;
+  return matches_host(certificate, host, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
 }
 
 std::string name_mismatch(X509* certificate, std::span<const std::string> hosts) {

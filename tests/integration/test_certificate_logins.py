@@ -49,6 +49,7 @@ def connect(space: Workspace, files: Certificates) -> Iterator[Connect]:
 
 def refused_certificates(admin: PlainClient) -> list[tuple]:
     entries = [dict(zip(entry[::2], entry[1::2], strict=True)) for entry in admin("ACL LOG 100")]
+    assert all(entry.get("timestamp-created") != 0 != entry.get("timestamp-last-updated") for entry in entries)
     return [(entry["username"], entry["count"], entry["context"], entry["object"]) for entry in entries if entry["reason"] == "tls-cert"]
 
 
@@ -85,7 +86,7 @@ def test_logins_are_those_of_a_peer(space: Workspace, connect: Connect, peer: st
 
 @pytest.mark.quick
 def test_the_option_can_be_set_while_the_node_runs(space: Workspace, connect: Connect) -> None:
-    node = space.node("node", f'save ""\nio-threads 2\n{USERS}')
+    node = space.node("node", f'save ""\nio-threads 2\nredis-version 7.2.0\n{USERS}')
     before = connect(node.port, "alice")
     assert before("CONFIG SET tls-auth-clients-user cn") == "OK"
     assert [before("ACL WHOAMI"), connect(node.port, "alice")("ACL WHOAMI")] == ["default", "alice"]
@@ -163,6 +164,14 @@ def test_a_greeting_needs_a_listed_certificate_and_valid_names(space: Workspace,
     # A proxy relays its client after this reply.
     relayed = connect(node.port, "server")
     assert relayed("PROXY OPEN 99 x LOCAL 0").startswith("NOPROTO") and relayed("ACL WHOAMI") == "default"
+
+
+def test_a_proxy_needs_exactly_a_listed_name(space: Workspace, connect: Connect, files: Certificates) -> None:
+    node = space.node("node", f"{NODES}tls-proxy-names proxy.example.com .example.com\n")
+    for name, host in (("wildcard", "*.example.com"), ("neighbor", "web.example.com"), ("exact", "proxy.example.com")):
+        files.sign(name, names=f"DNS:{host}")
+        reply = connect(node.port, name)("PROXY", "OPEN", 1, "x", "LOCAL", 0, "CERTIFIED", b"\5alice")
+        assert isinstance(reply, PlainClient.ReplyError) == str(reply).startswith("DENIED") == (name != "exact"), (name, reply)
 
 
 def test_a_client_with_a_user_name_is_not_relayed(space: Workspace, connect: Connect) -> None:
