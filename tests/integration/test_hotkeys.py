@@ -191,3 +191,10 @@ def test_key_names_need_the_permissions_of_scan_and_stay_out_of_http(space: Work
     for path in ("/metrics", "/"):
         with urllib.request.urlopen(f"http://127.0.0.1:{node.http_port}{path}", timeout=30) as page:
             assert b"tenants-secret" not in page.read()
+
+
+def test_a_node_without_scan_shows_no_names(space: Workspace) -> None:
+    with PlainClient(space.node("node", CONF + 'rename-command SCAN ""\n').port) as client:
+        assert [client("HOTKEYS START METRICS 1 NET"), client("SET secret 1")] == ["OK", "OK"]
+        for command in ("HOTKEYS GET", "HOTKEYS LIVE 0"):
+            assert "SCAN is renamed or disabled" in client(command)

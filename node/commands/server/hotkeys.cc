@@ -10,6 +10,7 @@
 #include "common/handlers/connection_commands.h"
 #include "common/handlers/permissions.h"
 #include "node/cluster/slots/slot.h"
+#include "node/commands/server/key_name_permission.h"
 #include "node/commands/support/arguments.h"
 #include "node/engine/cluster_control.h"
 #include "node/engine/hot_keys.h"
@@ -128,24 +129,7 @@ void hotkeys_reset(Call& call) {
   call.reply.ok();
 }
 
-// Key names are users' data, so a client sees only those that SCAN would show it.
-constexpr std::array<std::string_view, 2> kScanForNames = {"SCAN", "0"};
-
-bool may_see_names_of(const Call& call, int db) {
-  if (!server::restricted(call.session)) return true;
-  const access::Catalog::Command* scan = call.server.users.catalog().find("scan");
-  return scan != nullptr && call.session.user->check(*scan, kScanForNames, db).denial == access::Denial::none;
-}
-
-// Returns false after replying with the error that SCAN would get.
-bool check_may_see_names(Call& call) {
-  if (may_see_names_of(call, call.db())) return true;
-  const access::Catalog::Command* scan = call.server.users.catalog().find("scan");
-  const auto refusal =
-      scan == nullptr ? std::nullopt : server::refusal_by_user(call.server, call.session, scan->id, kScanForNames);
-  call.reply.error(refusal.value_or("NOPERM this user has no permissions to run the 'scan' command"));
-  return false;
-}
+bool may_see_names_of(const Call& call, int db) { return databases_with_visible_names(call)(db); }
 
 void write_selected_slots(Call& call, const std::vector<bool>& slots) {
   const auto is_selected = [&](unsigned slot) {
@@ -203,7 +187,7 @@ TrackingFields totals_of(const hotkeys::KeyTracking& tracking, const hotkeys::Cl
 }
 
 void hotkeys_get(Call& call) {
-  if (!check_may_see_names(call)) return;
+  if (!check_may_see_names(call, "HOTKEYS")) return;
   const hotkeys::KeyTracking* tracking = hot_keys_of(call).tracking();
   if (tracking == nullptr) return call.reply.null();
   const hotkeys::TrackingOptions& options = tracking->options();
@@ -279,7 +263,7 @@ void write_interval(Call& call, const hotkeys::Interval& interval) {
 }
 
 void hotkeys_live(Call& call) {
-  if (!check_may_see_names(call)) return;
+  if (!check_may_see_names(call, "HOTKEYS")) return;
   const auto cursor = read_integer_in(call, call.args[2], 0, INT64_MAX, "ERR invalid cursor");
   if (!cursor) return;
   const hotkeys::LiveProfile& profile = hot_keys_of(call).observe();

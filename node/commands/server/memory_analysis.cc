@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/base/text.h"
-#include "common/handlers/permissions.h"
+#include "node/commands/server/key_name_permission.h"
 #include "node/commands/server/memory_report.h"
 #include "node/engine/link_control.h"
 #include "node/engine/memory_analyses.h"
@@ -16,8 +16,6 @@
 
 namespace holdfast::node {
 namespace {
-
-constexpr std::array<std::string_view, 2> kScanRequest = {"scan", "0"};
 
 using NamedBytes = std::vector<std::pair<std::string_view, uint64_t>>;
 
@@ -92,31 +90,15 @@ void reply_with_progress(Call& call, const MemoryAnalyses::Run& run, const Memor
   write_named_bytes(call.reply, {{"keys", run.analysis->keys()}, {"expected_keys", expected}});
 }
 
-// The report has names of keys, so it covers only what SCAN would show to the same user. Replies if that is nothing.
-std::optional<MemoryAnalyses::MayScan> scan_permission(Call& call) {
-  const access::Catalog::Command* scan = call.server.users.catalog().find("scan");
-  if (scan == nullptr || call.node.look_up(kScanRequest) == nullptr) {
-    call.reply.error("ERR MEMORY ANALYZE shows the names of keys, so it is disabled when SCAN is renamed or disabled");
-    return std::nullopt;
-  }
-  if (const auto refusal = server::refusal_by_user(call.server, call.session, scan->id, kScanRequest)) {
-    call.reply.error(*refusal);
-    return std::nullopt;
-  }
-  return [user = call.session.user, scan](int db) {
-    return user == nullptr || user->check(*scan, kScanRequest, db).denial == access::Denial::none;
-  };
-}
-
 }  // namespace
 
 void memory_analyze(Call& call) {
   const auto cursor = parse_uint64(call.args[2]);
   if (!cursor) return call.reply.error("ERR invalid cursor");
-  const auto may_scan = scan_permission(call);
-  if (!may_scan) return;
+  if (!check_may_see_names(call, "MEMORY ANALYZE")) return;
+  const auto may_scan = databases_with_visible_names(call);
   MemoryAnalyses& analyses = call.node.memory_analyses();
-  const MemoryAnalyses::Run* run = *cursor == 0 ? analyses.start(*may_scan) : analyses.poll(*cursor);
+  const MemoryAnalyses::Run* run = *cursor == 0 ? analyses.start(may_scan) : analyses.poll(*cursor);
   if (run == nullptr && *cursor == 0) {
     return call.reply.error(
         fmt::format("TRYAGAIN {} analyses are already running, which is the limit", MemoryAnalyses::kMaxRunning));
@@ -128,10 +110,10 @@ void memory_analyze(Call& call) {
                     MemoryAnalyses::kPatience.count()));
   }
   // The cursor may come from another user, and permissions may have changed.
-  if (!std::ranges::all_of(run->databases, *may_scan)) {
+  if (!std::ranges::all_of(run->databases, may_scan)) {
     return call.reply.error("NOPERM No permissions to access database");
   }
-  if (!run->report) return reply_with_progress(call, *run, *may_scan);
+  if (!run->report) return reply_with_progress(call, *run, may_scan);
   reply_with_report(call, *run);
   analyses.end(run->id);
 }
