@@ -22,6 +22,10 @@ class DatasetSize final : public DataLoader {
     if (entry_bytes() > kSampleBytes) sample_.flush(0);
     return inserted;
   }
+  // Counts the part of a large value that insert() does not get.
+  void add(uint64_t bytes, std::optional<WallTime> expires_at) {
+    if (!expires_at || *expires_at > now_) bytes_ += bytes;
+  }
   uint64_t bytes() const { return bytes_; }
 
  private:

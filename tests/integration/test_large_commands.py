@@ -200,6 +200,53 @@ def test_only_writes_that_need_memory_wait_for_it(space: Workspace) -> None:
         assert f"memory limit of the container or machine ({megabytes} MB)" in producer.read()
 
 
+def add_large_key(client: PlainClient, shape: str) -> None:
+    """Adds a key that takes more than half of the limit."""
+    size = LIMIT_MB * MB * 55 // 100
+    if shape == "string":
+        assert client("SET", "k", os.urandom(size)) == "OK"
+    elif shape == "compressed":
+        assert client("SETRANGE", "k", size - 1, "x") == size
+    elif shape == "json":
+        client("JSON.SET k $ []")
+        while used_memory(client) < size:
+            client("JSON.ARRAPPEND", "k", "$", *(f'"{text}"' for text in texts(500, 1000)))
+    elif shape == "filter":
+        client("BF.RESERVE k 0.01 45000000")
+        client("BF.MADD", "k", *range(20_000))
+    else:
+        fill(client, *{"list": ["RPUSH k"], "hash": ["HSET k", None], "set": ["SADD k"], "sorted-set": ["ZADD k", 1],
+                       "stream": ["XADD k *", None]}[shape])
+
+
+@pytest.mark.parametrize("shape", ["list", *(pytest.param(shape, marks=pytest.mark.ci) for shape in (
+    "hash", "set", "sorted-set", "stream", "string", "compressed", "json", "filter"))])
+def test_a_full_sync_replaces_a_large_key(space: Workspace, containers: Containers, shape: str) -> None:
+    source = space.node("source", NODE + "repl-diskless-sync-delay 0\n")
+    with PlainClient(source.port) as primary, connect(space, containers) as replica:
+        add_large_key(primary, shape)
+        for _ in range(2):
+            assert [replica("REPLICAOF NO ONE"), replica("SET own 1"), replica("REPLICAOF", "127.0.0.1", source.port)] == ["OK"] * 3
+            poll(lambda: "master_link_status:up" in replica("INFO replication"), 60, "the replica is in sync")
+        assert replica("KEYS *") == ["k"] and "sync_full:2" in primary("INFO stats")
+
+
+def test_a_restore_checks_and_replaces_a_large_key(space: Workspace, containers: Containers) -> None:
+    node = space.node("node", NODE + "maxmemory 75%\n", prefix=containers.prefix)
+    with PlainClient(node.port) as client:
+        fill(client, "RPUSH k")
+        assert [client("SAVE"), client("SET later 1")] == ["OK", "OK"]
+        before, backup = client("DEBUG DIGEST"), bytearray((node.folder / "dump.rdb").read_bytes())
+        (node.folder / "backup.rdb").write_bytes(backup)
+        backup[len(backup) // 2] ^= 1
+        (node.folder / "damaged.rdb").write_bytes(backup)
+        assert "cannot be loaded, so nothing was restored" in client("DATASET RESTORE damaged.rdb")
+        assert client("CONFIG SET maxmemory 40mb") == "OK"
+        assert client("DATASET RESTORE backup.rdb").startswith("OOM")
+        assert client("DEBUG DIGEST") == before
+        assert [client("CONFIG SET maxmemory 75%"), client("DATASET RESTORE backup.rdb"), client("KEYS *")] == ["OK", "OK", ["k"]]
+
+
 class Queue:
     """Numbered jobs of 10 KB. Every reply that is not an error is a promise."""
 
@@ -238,6 +285,18 @@ def test_the_recommended_group_fills_up_serves_huge_replies_fails_over_and_drain
         group.start_node(index, prefix=containers.prefix, wait=False)
         group.wait_whole()
 
+    def resynchronize(replica: Server) -> None:
+        def count_full_syncs() -> int:
+            return int(primary("INFO stats").partition("sync_full:")[2].split()[0])
+
+        group.wait_whole()
+        with PlainClient(group.primary.port) as primary, PlainClient(replica.port) as other:
+            before = count_full_syncs()
+            assert other("DEBUG CHANGE-REPL-ID") == "OK"
+            other("CLIENT KILL TYPE master")
+            poll(lambda: count_full_syncs() > before and "master_link_status:up" in other("INFO replication"), 60, "a full sync has ended")
+        group.wait_whole()
+
     with PlainClient(group.proxy.wait_ready().port) as client:
         queue = Queue(client)
         for key, image in enumerate(images):
@@ -248,6 +307,7 @@ def test_the_recommended_group_fills_up_serves_huge_replies_fails_over_and_drain
         fail_over(group.primary)
         assert queue.fill().startswith("OOM")
         serve_huge_replies()
+        resynchronize(next(node for node in group.nodes if node is not group.primary))
         queue.drain()
         assert queue.popped == queue.pushed
         assert client("SET after draining") == "OK"

@@ -3,6 +3,7 @@
 #include <lzf.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cstring>
 #include <limits>
@@ -171,13 +172,57 @@ bool RdbDecoder::read_raw(uint64_t length, Text& text) {
   return true;
 }
 
-bool RdbDecoder::read_lzf(std::string& text) {
+bool RdbDecoder::read_pieces(uint64_t length, const std::function<void(std::string_view)>& take) {
+  for (uint64_t left = length; left > 0;) {
+    if (position_ == size_ && !refill()) return false;
+    const size_t piece = std::min<uint64_t>(left, size_ - position_);
+    take({buffer_.data() + position_, piece});
+    position_ += piece;
+    left -= piece;
+  }
+  return true;
+}
+
+bool RdbDecoder::drop_raw(uint64_t length) {
+  dropped_bytes_ += length;
+  return read_pieces(length, [](std::string_view) {});
+}
+
+// Validates the compressed form without its output. It consists of runs of up to 32 literal bytes, and of references
+// to earlier output, which have 3 bits of length (7: another byte follows) and 13 bits of distance.
+bool RdbDecoder::drop_lzf(uint64_t packed, uint64_t full) {
+  constexpr unsigned kLengthShift = 5, kLowBits = 0x1F, kLongReference = 7;
+  const uint64_t end = offset() + packed;
+  uint64_t produced = 0;
+  std::array<char, kLowBits + 1> literals{};
+  while (offset() < end) {
+    uint8_t control = 0, more = 0, distance = 0;
+    if (!read_byte(control)) return false;
+    const unsigned length = unsigned{control} >> kLengthShift, low = control & kLowBits;
+    if (length == 0) {
+      if (!read_bytes(literals.data(), low + 1)) return false;
+      produced += low + 1;
+      continue;
+    }
+    if ((length == kLongReference && !read_byte(more)) || !read_byte(distance)) return false;
+    if ((low << 8U | distance) >= produced) return corrupt("Invalid LZF compressed string");
+    produced += length + more + 2;
+  }
+  dropped_bytes_ += full;
+  return (offset() == end && produced == full) || corrupt("Invalid LZF compressed string");
+}
+
+bool RdbDecoder::read_lzf(std::string& text, IfLarge if_large) {
   uint64_t packed = 0;
   uint64_t full = 0;
   if (!read_length(packed) || !read_length(full)) return false;
   if (packed == 0 || full == 0 || packed > std::numeric_limits<unsigned>::max() ||
       full > std::numeric_limits<unsigned>::max() || full > packed * rdb::kMaxLzfRatio) {
     return corrupt("Invalid LZF compressed string");
+  }
+  if (if_large == IfLarge::drop && is_too_large(full)) {
+    text.clear();
+    return drop_lzf(packed, full);
   }
   std::string_view from;
   if (packed <= size_ - position_) {
@@ -211,7 +256,21 @@ bool RdbDecoder::read_string_of(const Length& length, std::string& text) {
 
 bool RdbDecoder::read_text(std::string_view& text) {
   Length length;
+  return read_length_or_encoding(length) && read_text_of(length, text);
+}
+
+bool RdbDecoder::read_element(std::string_view& text) {
+  Length length;
   if (!read_length_or_encoding(length)) return false;
+  text = "dropped";
+  if (!length.encoded && is_too_large(length.value)) return drop_raw(length.value);
+  if (!length.encoded || length.value != rdb::kEncodingLzf) return read_text_of(length, text);
+  if (!read_lzf(scratch_, IfLarge::drop)) return false;
+  if (!scratch_.empty()) text = scratch_;
+  return true;
+}
+
+bool RdbDecoder::read_text_of(const Length& length, std::string_view& text) {
   if (!length.encoded && length.value <= size_ - position_) {
     text = {buffer_.data() + position_, static_cast<size_t>(length.value)};
     position_ += text.size();
@@ -226,17 +285,16 @@ bool RdbDecoder::read_string_in_pieces(std::optional<uint64_t> size,
                                        const std::function<void(std::string_view)>& take) {
   Length length;
   std::string decoded;
-  if (!read_length_or_encoding(length) || (length.encoded && !read_string_of(length, decoded))) return false;
-  const uint64_t found = length.encoded ? decoded.size() : length.value;
-  if (size && found != *size) return corrupt(fmt::format("A string has {} bytes instead of {}", found, *size));
-  if (length.encoded) return take(decoded), true;
-  for (uint64_t left = found; left > 0;) {
-    if (position_ == size_ && !refill()) return false;
-    const size_t piece = std::min<uint64_t>(left, size_ - position_);
-    take({buffer_.data() + position_, piece});
-    position_ += piece;
-    left -= piece;
+  const uint64_t dropped_before = dropped_bytes_;
+  if (!read_length_or_encoding(length)) return false;
+  if (length.encoded &&
+      !(length.value == rdb::kEncodingLzf ? read_lzf(decoded, IfLarge::drop) : read_string_of(length, decoded))) {
+    return false;
   }
+  const uint64_t found = length.encoded ? decoded.size() + (dropped_bytes_ - dropped_before) : length.value;
+  if (size && found != *size) return corrupt(fmt::format("A string has {} bytes instead of {}", found, *size));
+  if (!length.encoded) return is_too_large(found) ? drop_raw(found) : read_pieces(found, take);
+  if (!decoded.empty()) take(decoded);
   return true;
 }
 
@@ -274,6 +332,10 @@ bool RdbDecoder::read_string_value(std::optional<Value>& value, Lifetime lifetim
     position_ += length.value;
     return true;
   }
+  if (!length.encoded && is_too_large(length.value)) {
+    value = string_of("");
+    return drop_raw(length.value);
+  }
   constexpr size_t kLarge = 4000;  // becomes the value's own memory; what is smaller is copied into an entry
   if (!length.encoded && length.value > kLarge) {
     MutableText text;
@@ -281,7 +343,7 @@ bool RdbDecoder::read_string_value(std::optional<Value>& value, Lifetime lifetim
     value = Value::changed_string(std::move(text));
     return true;
   }
-  if (!(length.encoded ? read_lzf(scratch_) : read_raw(length.value, scratch_))) return false;
+  if (!(length.encoded ? read_lzf(scratch_, IfLarge::drop) : read_raw(length.value, scratch_))) return false;
   value =
       scratch_.size() <= kLarge ? string_of(scratch_) : Value::changed_string(MutableText(std::exchange(scratch_, {})));
   return true;

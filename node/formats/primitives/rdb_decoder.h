@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -46,6 +47,21 @@ class RdbDecoder {
   // Consumes `bytes`, which must be few, if they come next. The end of the input is not an error here.
   bool skip_if_next(std::string_view bytes);
   bool skip_string() { return read_string(scratch_); }
+
+  // A check of a file needs no whole values. After this call, collections are validated and dropped in parts of about
+  // `bytes`, and read_element(), read_string_in_pieces() and read_string_value() pass over longer strings. 0 keeps all.
+  void keep_at_most(uint64_t bytes) { max_kept_bytes_ = bytes; }
+  // Readers call this before they add to a collection. It replaces one that has become too large with an empty one.
+  template <class Collection>
+  void drop_if_large(std::unique_ptr<Collection>& collection) {
+    if (max_kept_bytes_ == 0 || !is_too_large(collection->memory_bytes())) return;
+    dropped_bytes_ += collection->memory_bytes();
+    collection = std::make_unique<Collection>();
+  }
+  // The same as read_text(), for a text whose contents cannot be invalid. A short one stands in for one that is dropped.
+  bool read_element(std::string_view& text);
+  bool has_dropped() const { return dropped_bytes_ != 0; }
+  uint64_t take_dropped_bytes() { return std::exchange(dropped_bytes_, 0); }
 
   // Sets a callback for about each kReadBufferBytes, in the middle of long values too. Its error ends the reading.
   void on_refill(std::function<Result<>()> callback) { on_refill_ = std::move(callback); }
@@ -87,7 +103,13 @@ class RdbDecoder {
   // Reads into a std::string, or an empty MutableText.
   template <class Text>
   bool read_raw(uint64_t length, Text& text);
-  bool read_lzf(std::string& text);
+  enum class IfLarge : uint8_t { keep, drop };  // A dropped string leaves `text` empty.
+  bool read_lzf(std::string& text, IfLarge if_large = IfLarge::keep);
+  bool read_text_of(const Length& length, std::string_view& text);
+  bool read_pieces(uint64_t length, const std::function<void(std::string_view)>& take);
+  bool is_too_large(uint64_t bytes) const { return max_kept_bytes_ != 0 && bytes > max_kept_bytes_; }
+  bool drop_raw(uint64_t length);
+  bool drop_lzf(uint64_t packed, uint64_t full);
   // Reads more input behind the bytes that are still unread. Returns false at its end, or after an error.
   bool read_more();
   bool refill();  // the same, but the end is an error
@@ -105,6 +127,7 @@ class RdbDecoder {
   std::string scratch_;
   std::string correction_;
   bool rare_form_ = false;
+  uint64_t max_kept_bytes_ = 0, dropped_bytes_ = 0;
   std::map<uint64_t, std::vector<std::string>> hash_templates_;
   std::optional<Error> error_;
 };

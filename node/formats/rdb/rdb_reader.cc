@@ -37,6 +37,7 @@ class Reader {
       batch_.emplace(*rules);
       new_key_ = rules->access;
     }
+    in_.keep_at_most(options.max_value_bytes);
     if (options_.on_progress) in_.on_refill([this] { return report_if_due(); });
   }
 
@@ -302,6 +303,9 @@ bool Reader::read_entry(uint8_t type) {
   const bool read = type == rdb::kTypeString ? in_.read_string_value(result.value, RdbDecoder::Lifetime::borrowed)
                                              : read_rdb_value(in_, *row, limits_, result);
   if (!read) return false;
+  if (const uint64_t dropped = in_.take_dropped_bytes(); dropped != 0 && options_.on_dropped) {
+    options_.on_dropped(key_, dropped, expires_at_);
+  }
   if (!result.unsupported.empty()) return skip_unsupported(*row, result.unsupported);
   if (in_.corrected()) note_correction(in_.take_correction());
   const auto expires_at = std::exchange(expires_at_, std::nullopt);

@@ -55,6 +55,10 @@ struct RdbLoadOptions {
   uint64_t source_bytes = 0;
   uint64_t progress_interval_bytes = 2 * 1024 * 1024;
   std::optional<int> answers_as = {};  // for version_advice()
+  // For a check: the loader gets only a rest of each value that needs more memory than this (0: no limit), and
+  // `on_dropped` learns the size of what is missing. See RdbDecoder::keep_at_most().
+  uint64_t max_value_bytes = 0;
+  std::function<void(std::string_view key, uint64_t bytes, std::optional<WallTime> expires_at)> on_dropped = {};
 };
 
 struct RdbLoad {

@@ -56,6 +56,7 @@ bool read_rdb_bloom(ModuleReader& in, std::optional<Value>& value) {
     if (!read_bloom_layer(in, header.layers.emplace_back(), pieces)) return false;
   }
   if (!header.is_valid(items)) return in.corrupt(kInvalidBloom);
+  if (in.has_dropped(value)) return true;
   value = Value::object(std::make_unique<BloomObject>(std::move(header), std::move(pieces)));
   return true;
 }

@@ -75,12 +75,13 @@ bool read_fields_with_expiry(RdbDecoder& in, const EncodingLimits& limits, uint6
   if (!in.read_length(count)) return false;
   for (; count > 0; --count) {
     uint64_t expiry = 0;
-    if (!in.read_length(expiry) || !in.read_string(field) || !in.read_text(text)) return false;
+    if (!in.read_length(expiry) || !in.read_string(field) || !in.read_element(text)) return false;
     if (expiry != 0 && (base > kMaxExpiry || expiry > kMaxExpiry - base)) {
       return in.corrupt("Hash field with an invalid expiry");
     }
     if (expiry != 0) expiry += base;
     const int64_t expires_ms = expiry == 0 ? HashObject::kNoExpiry : static_cast<int64_t>(expiry);
+    in.drop_if_large(hash);
     if (!hash->set(field, text, limits, expires_ms)) return in.corrupt(kDuplicate);
   }
   finish(std::move(hash), value);
@@ -119,7 +120,8 @@ bool read_rdb_hash(RdbDecoder& in, const EncodingLimits& limits, std::optional<V
   std::string_view text;
   if (!in.read_length(count)) return false;
   for (; count > 0; --count) {
-    if (!in.read_string(field) || !in.read_text(text)) return false;
+    if (!in.read_string(field) || !in.read_element(text)) return false;
+    in.drop_if_large(hash);
     if (!hash->set(field, text, limits)) return in.corrupt(kDuplicate);
   }
   finish(std::move(hash), value);
@@ -170,14 +172,18 @@ bool read_rdb_hash_valkey(RdbDecoder& in, const EncodingLimits& limits, std::opt
   auto hash = std::make_unique<HashObject>();
   uint64_t count = 0;
   std::string field, text;
+  std::string_view element;
   if (!in.read_length(count)) return false;
   for (; count > 0; --count) {
     uint64_t expiry = 0;
-    if (!in.read_string(field) || !in.read_string(text) || !in.read_little_endian(expiry, 8)) return false;
+    if (!in.read_string(field) || !in.read_element(element)) return false;
+    text = element;
+    if (!in.read_little_endian(expiry, 8)) return false;
     if (expiry != kNever && expiry > INT64_MAX) return in.corrupt("Hash field with an invalid expiry");
     // Valkey takes later times than this server does.
     const int64_t expires_ms =
         expiry == kNever ? HashObject::kNoExpiry : static_cast<int64_t>(std::min(expiry, kMaxExpiry));
+    in.drop_if_large(hash);
     if (!hash->set(field, text, limits, expires_ms)) return in.corrupt(kDuplicate);
   }
   finish(std::move(hash), value);

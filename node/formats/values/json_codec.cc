@@ -101,7 +101,7 @@ bool read_json_text(ModuleReader& in, std::optional<Value>& value) {
   bool complete = false;
   const auto read = [&](const json::TakePiece& take) { complete = in.read_string_in_pieces(std::nullopt, take); };
   auto document = json::parse_pieces(read, json::kMaxDepth);
-  return complete && take_document(in, std::move(document), value);
+  return complete && (in.has_dropped(value) || take_document(in, std::move(document), value));
 }
 
 bool read_json(ModuleReader& in, std::optional<Value>& value) {

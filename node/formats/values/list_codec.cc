@@ -39,7 +39,8 @@ bool read_rdb_list(RdbDecoder& in, const EncodingLimits& limits, std::optional<V
   if (!in.read_length(count)) return false;
   for (; count > 0; --count) {
     std::string_view element;
-    if (!in.read_text(element)) return false;
+    if (!in.read_element(element)) return false;
+    in.drop_if_large(list);
     list->push(ListObject::End::tail, element, form);
   }
   finish(std::move(list), value);
@@ -59,6 +60,7 @@ bool read_rdb_quicklist(RdbDecoder& in, const EncodingLimits& limits, std::optio
   uint64_t count = 0;
   if (!in.read_length(count)) return false;
   for (; count > 0; --count) {
+    in.drop_if_large(list);
     if (!push_ziplist(in, form, *list)) return false;
   }
   finish(std::move(list), value);
@@ -75,7 +77,8 @@ bool read_rdb_quicklist_2(RdbDecoder& in, const EncodingLimits& limits, std::opt
     std::string_view node;
     if (!in.read_length(container)) return false;
     if (container != kPlain && container != kPacked) return in.corrupt("Quicklist integrity check failed.");
-    if (!in.read_text(node)) return false;
+    if (!(container == kPlain ? in.read_element(node) : in.read_text(node))) return false;
+    in.drop_if_large(list);
     if (container == kPlain) {
       list->load_plain(node);
       continue;

@@ -38,6 +38,12 @@ class ModuleReader {
   // Reads a string, of exactly `size` bytes if that is given, and passes it to `take` in pieces of any length.
   bool read_string_in_pieces(std::optional<uint64_t> size, const std::function<void(std::string_view)>& take);
   bool read_end();
+  // Returns whether a check of the file has passed over one of this value's strings instead of reading it in pieces.
+  // `value` then gets a stand-in.
+  bool has_dropped(std::optional<Value>& value) const {
+    if (in_.has_dropped()) value = Value::integer(0);
+    return in_.has_dropped();
+  }
 
   // Reports a damaged value, and returns false.
   bool corrupt(std::string_view what) { return in_.corrupt(what); }

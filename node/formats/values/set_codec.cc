@@ -19,6 +19,7 @@ bool read_rdb_set(RdbDecoder& in, const EncodingLimits& limits, std::optional<Va
   for (; count > 0; --count) {
     std::string_view member;
     if (!in.read_text(member)) return false;
+    in.drop_if_large(set);
     if (!set->add(member, limits)) return in.corrupt("Duplicate set members detected");
   }
   if (!set->gone()) value = Value::object(std::move(set));

@@ -100,6 +100,7 @@ bool StreamReader::read_blocks() {
     if (!in_.read_text(text)) return false;
     Listpack pack = in_.load_listpack(text);
     if (!pack) return in_.corrupt("Stream listpack integrity check failed.");
+    in_.drop_if_large(stream_);
     const auto mended = stream_->load_node(id, std::move(pack));
     if (!mended) return in_.corrupt(fmt::format("Stream listpack integrity check failed: {}", mended.error().text));
     if (*mended)

@@ -56,6 +56,7 @@ bool read_elements(RdbDecoder& in, const EncodingLimits& limits, std::optional<V
     double score = 0;
     if (!in.read_string(member) || !read_score(in, score)) return false;
     if (std::isnan(score)) return in.corrupt("Zset with NAN score detected");
+    in.drop_if_large(zset);
     if (zset->set(member, score, limits) != ZsetObject::Change::added) {
       return in.corrupt("Duplicate zset fields detected");
     }

@@ -11,10 +11,13 @@
 #include "common/log/log.h"
 #include "common/process/process.h"
 #include "common/resp/reply.h"
+#include "node/engine/evictor.h"
 #include "node/engine/link_control.h"
+#include "node/engine/memory_guard.h"
 #include "node/engine/site_replay.h"
 #include "node/engine/statistics.h"
 #include "node/io/persistence/key_delay.h"
+#include "node/persistence/dataset_size.h"
 
 namespace holdfast::node {
 
@@ -179,9 +182,9 @@ Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path
   FilteringLoader filtering(loader, filter);
   const bool in_place = &keys == &node_->keys();
   if (in_place) prepare_parts(*node_, kind);
-  if (in_place && kind == LoadKind::full_sync && !node_->config().lazyfree_replica_flush) {
-    wait_for_old_data(load.on_progress);
-  }
+  const bool waits = kind == LoadKind::restore || kind == LoadKind::site_sync ||
+                     (kind == LoadKind::full_sync && !node_->config().lazyfree_replica_flush);
+  if (in_place && waits) wait_for_old_data(load.on_progress);
   auto loaded = load_rdb_file(fs_, path, filter ? filtering : loader, load);
   if (loaded) {
     log_rdb_load(*loaded, load);
@@ -205,13 +208,24 @@ class NullLoader final : public DataLoader {
   Result<> insert(int, std::string_view, Value, std::optional<WallTime>) override { return {}; }
 };
 
+// A full node has about 7% of its memory left, and reading a value can take a few times its size.
+uint64_t max_checked_value_bytes(Node& node) {
+  constexpr uint64_t kShareOfLimit = 128;
+  const MemoryGuard* guard = node.evictor().guard();
+  return guard == nullptr ? 0 : guard->budget().hard_limit() / kShareOfLimit;
+}
+
 }  // namespace
 
 Result<RdbLoad> DatasetLoader::check_rdb(const std::string& path, const std::function<bool()>& wanted,
-                                         const KeyFilter& filter, DataLoader* sink) {
+                                         const KeyFilter& filter, DatasetSize* size) {
   NullLoader nowhere;
-  FilteringLoader filtering(sink != nullptr ? *sink : nowhere, filter);
+  FilteringLoader filtering(size != nullptr ? static_cast<DataLoader&>(*size) : nowhere, filter);
   RdbLoadOptions options;
+  options.max_value_bytes = max_checked_value_bytes(*node_);
+  options.on_dropped = [&](std::string_view key, uint64_t bytes, std::optional<WallTime> expires_at) {
+    if (size != nullptr && (!filter || filter(key))) size->add(bytes, expires_at);
+  };
   options.databases = node_->keys().database_count();
   options.limits = node_->config().encodings;
   options.leave_out_foreign = leaves_out_foreign();

@@ -21,6 +21,8 @@
 
 namespace holdfast::node {
 
+class DatasetSize;
+
 class DatasetLoader {
  public:
   DatasetLoader(boost::asio::io_context& io, FileSystem& fs, const Clock& clock, const NodeOptions& options)
@@ -31,9 +33,9 @@ class DatasetLoader {
   // Returns whether a key is to be loaded. A null filter accepts all.
   using KeyFilter = std::function<bool(std::string_view key)>;
   // Returns what a load would find. Fails soon after `wanted` returns false; clients are served meanwhile.
-  // The entries go to `sink`, if there is one.
+  // The keys count toward `size`, if it is given. The node's data stays in memory, so large values are never built whole.
   Result<RdbLoad> check_rdb(const std::string& path, const std::function<bool()>& wanted, const KeyFilter& filter = {},
-                            DataLoader* sink = nullptr);
+                            DatasetSize* size = nullptr);
   enum class Expired : uint8_t { keep, drop };
   // Loads the keys and the other parts of an RDB file. An existing key is an error, except with LoadKind::merge.
   // `loaded_up_to`: called during the load with the offset below which the file will not be read again.

@@ -84,6 +84,31 @@ TEST(RdbRoundTrip, KeepsEveryValueExpiryAndDatabase) {
   }
 }
 
+TEST(RdbCheckOfLargeValues, FindsTheSameDamageInStringsAsALoad) {
+  MemoryDataSet data;
+  std::string text(700, 'a');
+  for (int i = 0; i < 60; ++i) text += std::to_string(i * i % 37) + "text";
+  data.put(0, "k", text);
+  for (const bool compression : {true, false}) {
+    const std::string whole = dump(data, {}, {.compression = compression, .checksum = false});
+    uint64_t dropped = 0;
+    RdbLoadOptions check;
+    check.max_value_bytes = 100;
+    check.on_dropped = [&](std::string_view, uint64_t bytes, std::optional<WallTime>) { dropped += bytes; };
+    MemoryDataSet rest;
+    ASSERT_TRUE(load(whole, rest, check));
+    EXPECT_EQ(dropped, compression ? text.size() : 0U);  // A text in the read buffer is only borrowed.
+    for (size_t at = 0; at < whole.size(); ++at) {
+      for (const int bit : {0x01, 0x20, 0x80}) {
+        std::string damaged = whole;
+        damaged[at] = static_cast<char>(damaged[at] ^ bit);
+        MemoryDataSet checked;
+        EXPECT_EQ(load(damaged, checked, check).has_value(), error_of(damaged).empty()) << at << " " << bit;
+      }
+    }
+  }
+}
+
 TEST(RdbRoundTrip, CompressionShrinksWhatRepeats) {
   MemoryDataSet data;
   data.put(0, "k", std::string(10'000, 'z'));
