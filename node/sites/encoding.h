@@ -18,7 +18,9 @@ using link::put_word;
 // Most numbers are flags or short lengths, and appending one byte needs no call.
 inline void put_number(std::string& to, uint64_t number) {
   if (number < 0x80) return to.push_back(static_cast<char>(number));
-  put_long_number(to, number);
+  if (number >= 0x4000) return put_long_number(to, number);
+  to.push_back(static_cast<char>(number | 0x80));
+  to.push_back(static_cast<char>(number >> 7));
 }
 
 inline void put_string(std::string& to, std::string_view text) {

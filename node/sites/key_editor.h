@@ -120,6 +120,8 @@ class KeyEditor {
   void merge_expiry(const KeyHeader& theirs);
   void remove_old_values(bool ends_restorations);
   void merge_cell(const CellChange& theirs, const Merge& merge);
+  // Returns whether the metadata has changed.
+  bool merge_into(CellMetadata& metadata, const CellChange& theirs, const Merge& merge);
   std::optional<std::string> evicted_value(const CellChange& theirs);
   void restore_old_values();
   void restore(CellMetadata& metadata);

@@ -97,13 +97,22 @@ void KeyEditor::remove_old_values(bool ends_restorations) {
 }
 
 void KeyEditor::merge_cell(const CellChange& theirs, const Merge& merge) {
+  const Cell cell = theirs.cell;
+  // A string's metadata is changed in place, unless a restoration needs its earlier state.
+  if (cell.type == CellType::string && !merge.restores) {
+    if (merge_into(header_.string, theirs, merge)) note_string_change();
+  } else if (CellMetadata metadata = load_to_change(cell); merge_into(metadata, theirs, merge)) {
+    save(cell, std::move(metadata));
+  }
+}
+
+bool KeyEditor::merge_into(CellMetadata& metadata, const CellChange& theirs, const Merge& merge) {
   using Base = MergedCell::Base;
   const Cell cell = theirs.cell;
-  CellMetadata metadata = load_to_change(cell);
   const bool had_increments = metadata.has_increments();
   const MergedCell merged = merge_cell_metadata(
       metadata, theirs.metadata, {context_.state, cell.type, header_.clear, header_.clear > merge.theirs.header.clear});
-  if (!merged.changed) return;
+  if (!merged.changed) return false;
   if (merged.decided) source_ = nullptr;
 
   std::optional<std::string> base = std::exchange(metadata.base, std::nullopt);
@@ -123,7 +132,7 @@ void KeyEditor::merge_cell(const CellChange& theirs, const Merge& merge) {
   } else if (!is_stored) {
     store_value(cell, value);
   }
-  save(cell, std::move(metadata));
+  return true;
 }
 
 // Returns the part of a cell's value that the peer's change takes away, if an eviction is the reason.

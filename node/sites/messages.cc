@@ -236,10 +236,7 @@ Publication read_publication(Decoder& from) { return {from.string(), from.string
 
 void begin_key_change(std::string& to, Key key, const KeyHeader& header) {
   put_key(to, key);
-  put_header(to, {.clear = header.clear,
-                  .expiry_stamp = header.expiry_stamp,
-                  .expiry = header.expiry_stamp ? header.expiry : std::nullopt,
-                  .eviction = header.eviction});
+  put_sent_header(to, header);
 }
 
 void put_cell_change(std::string& to, Cell cell, const CellMetadata& metadata, KeyStore& values) {
@@ -252,10 +249,15 @@ void put_cell_change(std::string& to, Cell cell, const CellMetadata& metadata, K
 
 void end_key_change(std::string& to) { put_number(to, 0); }
 
+static void read_cell_change(Decoder& from, CellChange& empty) {
+  empty.cell = from.cell();
+  read_metadata(from, empty.cell.type, empty.metadata);
+  if (carries_value(empty.metadata)) empty.value = from.optional();
+}
+
 CellChange read_cell_change(Decoder& from) {
-  const Cell cell = from.cell();
-  CellChange change{cell, read_metadata(from, cell.type)};
-  if (carries_value(change.metadata)) change.value = from.optional();
+  CellChange change;
+  read_cell_change(from, change);
   return change;
 }
 
@@ -263,17 +265,24 @@ bool read_key_change(Decoder& from, int databases, KeyChange& change) {
   constexpr size_t kMaxDecodedCells = 256;
   if (!from.has_more()) return false;
   change.key = from.key(databases);
-  change.header = read_header(from);
-  from.require(change.header.string.empty());
-  change.first_cells.clear();
+  // A header with a string is refused, so there is none to reset.
+  KeyHeader& header = change.header;
+  header.clear.reset();
+  header.eviction.reset();
+  header.expiry_stamp.reset();
+  header.expiry.reset();
+  read_header(from, header);
+  from.require(header.string.empty());
+  std::vector<CellChange>& cells = change.first_cells;
+  cells.clear();
   change.other_cells = {};
   for (Cell previous; from.flag();) {
-    CellChange next = read_cell_change(from);
-    from.require(change.first_cells.empty() || previous < next.cell);
-    previous = next.cell;
-    if (change.first_cells.size() == kMaxDecodedCells) continue;
-    change.first_cells.push_back(std::move(next));
-    if (change.first_cells.size() == kMaxDecodedCells) change.other_cells = from.rest();
+    const bool is_first = cells.empty(), is_kept = cells.size() < kMaxDecodedCells;
+    if (is_kept) read_cell_change(from, cells.emplace_back());
+    const Cell cell = is_kept ? cells.back().cell : read_cell_change(from).cell;
+    from.require(is_first || previous < cell);
+    previous = cell;
+    if (is_kept && cells.size() == kMaxDecodedCells) change.other_cells = from.rest();
   }
   return from.ok();
 }

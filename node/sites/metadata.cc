@@ -163,6 +163,20 @@ void read_cell_parts(Decoder& from, uint64_t parts, int shift, CellMetadata& met
   if (added & kHasRareParts) read_rare_parts(from, metadata);
 }
 
+void put_key_parts(std::string& to, const KeyHeader& header, unsigned parts) {
+  if (parts & kClear) {
+    char bytes[3 * link::kMaxNumberBytes];
+    char* end = put_time(link::put_number(bytes, header.clear->time), header.clear->repetition);
+    to.append(bytes, link::put_number(end, header.clear->round) - bytes);
+  }
+  if (parts & kExpiry) put_word(to, to_unix_ms(*header.expiry));
+  if (parts & kExpiryStamp) put_stamp(to, *header.expiry_stamp);
+  if (!(parts & kEviction)) return;
+  put_number(to, header.eviction->time);
+  put_number(to, header.eviction->round);
+  put_number(to, header.eviction->expiry_seen);
+}
+
 // The clear with which a string is created has the stamp of its put.
 Clear clear_of(const Put& put) { return {0, put.stamp.time, put.stamp.round}; }
 
@@ -249,31 +263,32 @@ void put_header(std::string& to, const KeyHeader& header) {
   if (header.clear) parts |= put && *header.clear == clear_of(*put) ? kClearIsPut : kClear;
   if (header.expiry_stamp) parts |= put && *header.expiry_stamp == put->stamp ? kExpiryStampIsPut : kExpiryStamp;
   put_cell_parts(to, header.string, parts | header.types_written << kTypesShift, kShiftInHeader);
-  if (parts & kClear) {
-    put_number(to, header.clear->time);
-    put_number(to, header.clear->repetition);
-    put_number(to, header.clear->round);
-  }
-  if (header.expiry) put_word(to, to_unix_ms(*header.expiry));
-  if (parts & kExpiryStamp) put_stamp(to, *header.expiry_stamp);
-  if (!header.eviction) return;
-  put_number(to, header.eviction->time);
-  put_number(to, header.eviction->round);
-  put_number(to, header.eviction->expiry_seen);
+  put_key_parts(to, header, parts);
 }
 
-CellMetadata read_metadata(Decoder& from, CellType type) {
+void put_sent_header(std::string& to, const KeyHeader& header) {
+  unsigned parts = (header.clear ? kClear : 0) | (header.eviction ? kEviction : 0);
+  if (header.expiry_stamp) parts |= kExpiryStamp | (header.expiry ? kExpiry : 0);
+  put_number(to, parts);
+  put_key_parts(to, header, parts);
+}
+
+void read_metadata(Decoder& from, CellType type, CellMetadata& metadata) {
   const uint64_t parts = from.up_to(kCellParts);
-  CellMetadata metadata;
   read_cell_parts(from, parts, kShiftInCell, metadata);
   metadata.cleared = (parts & kCleared) != 0;
   from.require(!metadata.cleared || (metadata.has_puts() && type != CellType::string));
   from.require(!metadata.empty() && (metadata.tallies.empty() || can_be_incremented(type)));
   if (type == CellType::zset && metadata.base) from.require(parse_double(*metadata.base).has_value());
+}
+
+CellMetadata read_metadata(Decoder& from, CellType type) {
+  CellMetadata metadata;
+  read_metadata(from, type, metadata);
   return metadata;
 }
 
-static void read_header(Decoder& from, KeyHeader& header) {
+void read_header(Decoder& from, KeyHeader& header) {
   const uint64_t parts = from.up_to(kHeaderParts);
   header.types_written = static_cast<uint8_t>(parts >> kTypesShift & kTypeBits);
   read_cell_parts(from, parts, kShiftInHeader, header.string);
@@ -304,8 +319,10 @@ CellMetadata load_metadata(std::string_view bytes, CellType type, Round horizon)
 
 bool is_settled_header(std::string_view bytes, Round horizon) {
   Decoder from(bytes);
-  const bool has_recent_put = (from.number() & kPut) && read_stamp(from).round > horizon;
-  return !has_recent_put && load_header(bytes, horizon).empty();
+  constexpr uint64_t kWithOtherRounds = kTallies | kClear | kExpiryStamp | kHasRareParts << kShiftInHeader | kEviction;
+  const uint64_t parts = from.number();
+  if ((parts & kPut) && read_stamp(from).round > horizon) return false;
+  return !(parts & kWithOtherRounds) || load_header(bytes, horizon).empty();
 }
 
 void load_header(std::string_view bytes, Round horizon, KeyHeader& empty_header) {

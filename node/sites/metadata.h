@@ -98,8 +98,13 @@ struct KeyHeader {
 
 void put_metadata(std::string& to, const CellMetadata& metadata);
 void put_header(std::string& to, const KeyHeader& header);
+// Leaves out the string and whatever is not sent to peers.
+void put_sent_header(std::string& to, const KeyHeader& header);
 CellMetadata read_metadata(Decoder& from, CellType type);
 KeyHeader read_header(Decoder& from);
+// These fill an empty object, which saves the request path a move.
+void read_metadata(Decoder& from, CellType type, CellMetadata& metadata);
+void read_header(Decoder& from, KeyHeader& header);
 
 // These return the unsettled parts of bytes from the store, which may be empty.
 CellMetadata load_metadata(std::string_view bytes, CellType type, Round horizon);

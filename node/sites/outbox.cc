@@ -147,8 +147,9 @@ void Outbox::scan_some(SiteStore& store, Round horizon) {
 bool Outbox::take_key(Begun& begun, SiteStore& store, Round horizon, size_t bytes, std::string& to) {
   ChangedParts& parts = begun.parts;
   KeyStore& key = store.open(begun.key);
-  if (key.header().empty()) return true;  // It has been pruned.
-  KeyHeader header = load_header(key.header(), horizon);
+  const std::string_view stored = key.header();
+  if (stored.empty()) return true;  // It has been pruned.
+  KeyHeader header = load_header(stored, horizon);
   header.string.born = 0;
   begin_key_change(to, begun.key, header);
   if (std::exchange(parts.string, false) || parts.whole) put_cell_change(to, kStringCell, header.string, key);
