@@ -224,7 +224,8 @@ void KeyEditor::clear() {
 
 void KeyEditor::evict() {
   if (!has_version_2()) return discard_in_version_1();
-  header_.eviction = EvictionStamp{stamp().time, context_.state.round, header_.expiry_stamp.value_or(Stamp()).time};
+  const Stamp seen = header_.expiry_stamp.value_or(Stamp());
+  header_.eviction = EvictionStamp{stamp().time, context_.state.round, {seen.time, seen.writer}};
   end_cells(Fate::evicted);
 }
 

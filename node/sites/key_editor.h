@@ -113,8 +113,9 @@ class KeyEditor {
   // --- The merge.
   struct Merge {
     const KeyChange& theirs;
-    bool evicts = false;    // Its eviction is new here.
-    bool restores = false;  // This site cancels that eviction, or another one that it has just heard of.
+    bool evicts = false;        // Its eviction is new here.
+    bool missed_clear = false;  // The peer did not have this site's clear.
+    bool restores = false;      // This site cancels that eviction, or another one that it has just heard of.
   };
   bool cancels_eviction(const Merge& merge, bool always);
   void merge_expiry(const KeyHeader& theirs);

@@ -16,8 +16,9 @@ void KeyEditor::merge(const KeyChange& theirs, const Outbox* source, bool refuse
   const SiteState& state = context_.state;
   const bool clears = header.clear > header_.clear && state.is_recent(header.clear->round);
   Merge merge{theirs, header.eviction > header_.eviction && state.is_recent(header.eviction->round)};
+  merge.missed_clear = header_.clear > header.clear && state.is_recent(header_.clear->round);
   // If the clears differ, the values may have been deleted before they were evicted.
-  merge.restores = header.eviction && header.clear == header_.clear && cancels_eviction(merge, refuses_evictions);
+  merge.restores = header.eviction && !clears && !merge.missed_clear && cancels_eviction(merge, refuses_evictions);
 
   if (clears) header_.clear = header.clear;
   if (merge.evicts) {
@@ -48,7 +49,8 @@ bool KeyEditor::cancels_eviction(const Merge& merge, bool always) {
     evicts |= std::ranges::count(cell.metadata.ended, Fate::evicted, &Put::fate) > 0;
   });
   if (!evicts || always) return evicts;
-  if (header_.expiry_stamp && header_.expiry_stamp->time > header.eviction->expiry_seen) return true;
+  const std::optional<Stamp>& expiry = header_.expiry_stamp;
+  if (expiry && std::pair(expiry->time, expiry->writer) > header.eviction->expiry_seen) return true;
   size_t written_cells = survives(header_.string, {}) ? 1 : 0;
   for (const Cell cell : store_.cells_with_metadata()) written_cells += survives(load(cell), {}) ? 1 : 0;
   return written_cells > ended_cells;
@@ -110,8 +112,8 @@ bool KeyEditor::merge_into(CellMetadata& metadata, const CellChange& theirs, con
   using Base = MergedCell::Base;
   const Cell cell = theirs.cell;
   const bool had_increments = metadata.has_increments();
-  const MergedCell merged = merge_cell_metadata(
-      metadata, theirs.metadata, {context_.state, cell.type, header_.clear, header_.clear > merge.theirs.header.clear});
+  const MergedCell merged =
+      merge_cell_metadata(metadata, theirs.metadata, {context_.state, cell.type, header_.clear, merge.missed_clear});
   if (!merged.changed) return false;
   if (merged.decided) source_ = nullptr;
 

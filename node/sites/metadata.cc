@@ -174,7 +174,9 @@ void put_key_parts(std::string& to, const KeyHeader& header, unsigned parts) {
   if (!(parts & kEviction)) return;
   put_number(to, header.eviction->time);
   put_number(to, header.eviction->round);
-  put_number(to, header.eviction->expiry_seen);
+  const auto [time, writer] = header.eviction->expiry_seen;
+  put_number(to, time);
+  if (time != 0) put_word(to, writer);
 }
 
 // The clear with which a string is created has the stamp of its put.
@@ -301,7 +303,9 @@ void read_header(Decoder& from, KeyHeader& header) {
   }
   if (parts & kExpiryStamp) header.expiry_stamp = read_stamp(from);
   if ((parts & kExpiryStampIsPut) && put) header.expiry_stamp = put->stamp;
-  if (parts & kEviction) header.eviction = EvictionStamp{from.number(), from.round(), from.number()};
+  if (!(parts & kEviction)) return;
+  header.eviction = EvictionStamp{from.number(), from.round(), {from.number(), 0}};
+  if (header.eviction->expiry_seen.first != 0) header.eviction->expiry_seen.second = from.word();
 }
 
 KeyHeader read_header(Decoder& from) {

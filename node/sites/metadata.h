@@ -78,7 +78,7 @@ struct Clear {
 struct EvictionStamp {
   HybridTime time = 0;
   Round round = 0;
-  HybridTime expiry_seen = 0;  // the time of the key's expiry stamp at the evicting site, or 0
+  std::pair<HybridTime, WriterId> expiry_seen;  // from the key's expiry stamp at the evicting site, or zero
   auto operator<=>(const EvictionStamp&) const = default;
 };
 

@@ -210,6 +210,7 @@ bool Primary::receive(Connection& connection, std::string_view message) {
 
 bool Primary::begin_merge() {
   clock_before_merge_ = data.state.clock.latest();
+  solo_before_merge_ = describe(data.store.find(kSoloKey));
   return can_write();
 }
 
@@ -225,7 +226,8 @@ void Primary::end_merge() {
   data.writes |= arrived;
   world.sites[arriving_on_->to].exported |= arrived;
   if (settings.strict && !includes(world.replicated, arrived)) world.fail("an uncommitted write has reached {}", label);
-  if (settings.faults == Faults::network && site == 0 && data.store.changed.contains(OwnedKey(kSoloKey))) {
+  if (settings.faults == Faults::network && site == 0 && describe(data.store.find(kSoloKey)) != solo_before_merge_ &&
+      std::ranges::none_of(world.sites, [](const Site& each) { return each.options.never_evicts; })) {
     world.fail("a key that only one site writes was changed by another");
   }
   for (const Key key : {kMixedKey, kSoloKey}) note_removals(key);

@@ -159,6 +159,7 @@ class Primary : public SiteEnvironment {
   bool snapshot_complete_ = false;
   const Connection* arriving_on_ = nullptr;
   HybridTime clock_before_merge_ = 0;
+  std::string solo_before_merge_;
 };
 
 }  // namespace holdfast::simulation::sites
