@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 
 namespace holdfast::resp {
 
@@ -10,12 +11,13 @@ class MemoryRoom {
  public:
   // Any request may take this much without asking, so that ordinary ones cost nothing and work on a full server.
   static constexpr size_t kUnasked = size_t{4} << 20;
+  // While is_crowded(), a reply may take only this much without asking.
+  static constexpr size_t kUnaskedInCrowd = size_t{64} << 10;
   // What a request takes before it asks again.
   static constexpr size_t kStep = size_t{1} << 20;
 
   enum class Use : uint8_t {
     long_argument,  // what has yet to arrive of it
-    arguments,      // short ones, which the command will copy
     work,           // what a command builds before it changes any data
     reply,
   };
@@ -23,6 +25,10 @@ class MemoryRoom {
   virtual ~MemoryRoom() = default;
   // Returns whether the process can use `bytes` more. `short_before`: this request has already found no room for a step.
   virtual bool has_room(size_t bytes, Use use, bool short_before) = 0;
+  // Returns whether a request that is still arriving can be executed. `bytes` excludes its long arguments.
+  virtual bool has_room_for_request(std::string_view command, size_t arguments, size_t bytes) = 0;
+  // Returns whether unsent replies may be adding up to the limit. This is much cheaper than has_room().
+  virtual bool is_crowded() const = 0;
 };
 
 }  // namespace holdfast::resp

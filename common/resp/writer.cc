@@ -26,10 +26,15 @@ bool Writer::has_room(size_t bytes, MemoryRoom::Use use) {
 }
 
 bool Writer::reserve_more(size_t bytes) {
-  if (refused_ || truncates_) return false;
+  const size_t end = out_->size() + bytes;
+  if (refused_ || truncates_) return !refused_ && end <= MemoryRoom::kUnasked;
   if (!is_limited()) return true;
   counting_ = true;
-  const size_t end = out_->size() + bytes, capacity = std::max(end + 2 * kSpareBytes, 2 * out_->capacity());
+  if (end <= MemoryRoom::kUnasked && !std::exchange(looked_at_crowd_, true) && !room_->is_crowded()) {
+    granted_ += MemoryRoom::kUnasked - MemoryRoom::kUnaskedInCrowd;
+    if (end <= granted_) return true;
+  }
+  const size_t capacity = std::max(end + 2 * kSpareBytes, 2 * out_->capacity());
   const bool moves = end + 2 * kSpareBytes > out_->capacity();
   const bool is_short = overdraft_ + bytes <= kShortReply;
   if (is_short && !moves) {
@@ -79,8 +84,8 @@ void Writer::take_back(size_t mark) {
 void Writer::end_reply(bool more_follow) {
   claimed_ = overdraft_ = 0;
   if (more_follow && (out_->size() >= MemoryRoom::kStep || (parts_ != nullptr && !parts_->empty()))) return;
-  granted_ = MemoryRoom::kUnasked;
-  was_short_ = false;
+  granted_ = room_ == nullptr ? MemoryRoom::kUnasked : MemoryRoom::kUnaskedInCrowd;
+  was_short_ = looked_at_crowd_ = false;
   if (more_follow) return;
   claimable_ = kUnaskedClaims;
   counting_ = false;

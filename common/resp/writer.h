@@ -31,6 +31,7 @@ class Writer {
   void limit(MemoryRoom& room, const bool& replying) {
     room_ = &room;
     replying_ = &replying;
+    granted_ = MemoryRoom::kUnaskedInCrowd;
   }
   // Ignores whatever does not fit MemoryRoom::kUnasked, except for errors. For replies that nobody reads.
   void truncate_large_replies() { truncates_ = true; }
@@ -170,6 +171,7 @@ class Writer {
   size_t overdraft_ = 0;  // what the current reply has written beyond `granted_`
   bool refused_ = false;
   bool was_short_ = false;  // see MemoryRoom::has_room()
+  bool looked_at_crowd_ = false;
   MemoryRoom* room_ = nullptr;
   const bool* replying_ = nullptr;
 };

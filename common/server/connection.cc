@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "common/base/text.h"
 #include "common/hello/hello.h"
 #include "common/log/log.h"
 #include "common/net/socket.h"
@@ -24,6 +25,21 @@ constexpr Nanos kQuiet = Seconds(2);             // buffers of an encrypted conn
 constexpr Nanos kPatience = Seconds(10);         // with a client that does not take its replies
 constexpr Nanos kChannelPatience = Millis(100);
 constexpr size_t kStrangersOutput = 16 * 1024;  // unsent replies to a client that has not logged in
+
+constexpr size_t kUncheckedInput = 32 * 1024, kUncheckedArguments = 32 * 1024;
+
+// Returns the command's name and the number of arguments from the start of an unfinished request.
+std::pair<std::string_view, size_t> announced_request(std::string_view input) {
+  constexpr size_t kHeadBytes = 128;
+  input = input.substr(0, kHeadBytes);
+  std::array<std::string_view, 3> lines;
+  for (std::string_view& line : lines) {
+    line = input.substr(0, input.find('\r'));
+    input.remove_prefix(std::min(input.size(), line.size() + 2));
+  }
+  if (!lines[0].starts_with('*')) return {};
+  return {lines[2], parse_uint64(lines[0].substr(1)).value_or(0)};
+}
 
 }  // namespace
 
@@ -337,7 +353,7 @@ void Connection::finish_batch() {
                  needed);
     return close_now();
   }
-  if (needed > resp::MemoryRoom::kUnasked) [[unlikely]]
+  if (needed > kUncheckedInput) [[unlikely]]
     check_large_input(needed);
   if (output_bytes() > 0 || source_ != nullptr || close_when_sent_) {
     turn_.flush_soon(*this);
@@ -346,16 +362,19 @@ void Connection::finish_batch() {
   }
 }
 
-// A long argument becomes the value where it lies, but all other input is copied at least once.
+// A long argument becomes the value where it lies, but all other input is copied at least once. The number of arguments is
+// known from the start, and even a short request can have enough of them to matter.
 void Connection::check_large_input(size_t needed) {
   if (server_.memory_room == nullptr || closing || suspended || received_bytes < input_checked_until_) return;
+  const auto [command, arguments] = announced_request(input_.received());
+  if (needed <= resp::MemoryRoom::kUnasked && arguments <= kUncheckedArguments) return;
   input_checked_until_ = received_bytes + resp::MemoryRoom::kStep;
   using Use = resp::MemoryRoom::Use;
   const size_t missing = needed - std::min(needed, input_.buffer_bytes());
   resp::MemoryRoom& room = *server_.memory_room;
-  const bool has_many_arguments = input_.bytes() > resp::MemoryRoom::kStep;
+  const bool has_many_arguments = input_.bytes() > resp::MemoryRoom::kStep || arguments > kUncheckedArguments;
   if (room.has_room(missing, Use::long_argument, false) &&
-      (!has_many_arguments || room.has_room(input_.bytes(), Use::arguments, false))) {
+      (!has_many_arguments || room.has_room_for_request(command, arguments, input_.bytes()))) {
     return;
   }
   ++server_.stats.query_limit_disconnections;

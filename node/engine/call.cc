@@ -17,7 +17,10 @@ void Call::rewrite(std::span<const std::string_view> argv) {
       next = i + 1;
       return true;
     }
-    return false;
+    const auto is_same = [word](std::string_view argument) {
+      return argument.data() == word.data() && argument.size() >= word.size();
+    };
+    return word.size() >= memory::MutableText::kHeldFrom && std::ranges::any_of(args, is_same);
   };
   char* at = few_copied_.data();
   size_t room = few_copied_.size();

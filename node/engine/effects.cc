@@ -1,6 +1,9 @@
 #include "node/engine/effects.h"
 
 #include <algorithm>
+#include <cstring>
+
+#include "common/memory/pages.h"
 
 namespace holdfast::node {
 
@@ -18,6 +21,29 @@ constexpr Reach joined_reach(Reach a, Reach b) {
 constexpr std::string_view kMulti[] = {"MULTI"};
 constexpr std::string_view kExec[] = {"EXEC"};
 
+constexpr size_t kPackedBytes = 256 * 1024;  // in one block, and before the first one
+
+// A packed effect is this header, followed by the length and the bytes of each word.
+struct PackedHeader {
+  int db;
+  uint32_t words;
+  Reach reach;
+  bool expiry;
+};
+
+template <class Value>
+void pack_value(std::string& packed, const Value& value) {
+  packed.append(reinterpret_cast<const char*>(&value), sizeof value);
+}
+
+template <class Value>
+Value unpack_value(std::string_view& packed) {
+  Value value{};
+  std::memcpy(&value, packed.data(), sizeof value);
+  packed.remove_prefix(sizeof value);
+  return value;
+}
+
 }  // namespace
 
 void Effects::feed(const Effect& effect, Reach reach) {
@@ -27,17 +53,61 @@ void Effects::feed(const Effect& effect, Reach reach) {
   }
 }
 
+bool Effects::wanted_by(SinkKind kind) const {
+  return std::ranges::any_of(sinks_,
+                             [kind](const Sink& known) { return known.kind == kind && known.sink->listening(); });
+}
+
 void Effects::keep(const Effect& effect, Reach reach, bool behind) {
-  if (reach != Reach::none && wanted())
-    pending_.push_back({effect.db, reach, OwnedCommand(effect.argv), behind, effect.expiry});
+  if (reach == Reach::none || !wanted()) return;
+  size_t bytes = sizeof(PackedHeader);
+  for (const std::string_view word : effect.argv) bytes += sizeof(uint32_t) + word.size();
+  if (pending_bytes_ > kPackedBytes && !behind && pack(effect, reach, bytes)) return;
+  pending_.push_back({effect.db, reach, OwnedCommand(effect.argv), behind, effect.expiry});
+  pending_bytes_ += bytes;
+}
+
+// Separate allocations would lie between the new values, and free no page while the sinks copy them.
+bool Effects::pack(const Effect& effect, Reach reach, size_t bytes) {
+  const Pending& last = pending_.back();
+  // The last effect stands for the packed ones when flush_pending() decides on MULTI.
+  if (last.behind || last.remark || last.db < 0 || joined_reach(last.reach, reach) != last.reach) return false;
+  const auto is_shared = [](std::string_view word) {
+    return word.size() >= memory::MutableText::kHeldFrom && memory::hold(word) != nullptr;
+  };
+  if (std::ranges::any_of(effect.argv, is_shared)) return false;
+  if (last.packed.size() >= kPackedBytes)
+    pending_.push_back({last.db, last.reach, OwnedCommand(std::span<const std::string_view>())});
+  std::string& packed = pending_.back().packed;
+  packed.reserve(packed.size() + bytes);
+  pack_value(packed, PackedHeader{effect.db, static_cast<uint32_t>(effect.argv.size()), reach, effect.expiry});
+  for (const std::string_view word : effect.argv) {
+    pack_value(packed, static_cast<uint32_t>(word.size()));
+    packed += word;
+  }
+  return true;
+}
+
+void Effects::feed_packed(std::string& packed) {
+  for (std::string_view rest = packed; !rest.empty();) {
+    const auto header = unpack_value<PackedHeader>(rest);
+    scratch_.clear();
+    while (scratch_.size() < header.words) {
+      const auto length = unpack_value<uint32_t>(rest);
+      scratch_.push_back(rest.substr(0, length));
+      rest.remove_prefix(length);
+    }
+    feed({header.db, scratch_, header.expiry}, header.reach);
+  }
+  if (packed.size() >= kPackedBytes) memory::discard_pages({packed.data(), packed.capacity()});
+  std::string().swap(packed);
 }
 
 void Effects::push(const Effect& effect, Reach reach) { keep(effect, common_reach(reach, most_reach_), false); }
 
 void Effects::push_remark(const Effect& effect) {
   if (!wanted()) return;
-  keep(effect, Reach::replicas, false);
-  pending_.back().remark = true;
+  pending_.push_back({effect.db, Reach::replicas, OwnedCommand(effect.argv), false, effect.expiry, true});
 }
 
 void Effects::push_record(const Effect& effect) {
@@ -58,10 +128,11 @@ void Effects::push_last(const Effect& effect, Reach reach) {
   }
 }
 
-void Effects::feed_all(std::span<const Pending> effects) {
-  for (const Pending& effect : effects) {
+void Effects::feed_all(std::span<Pending> effects) {
+  for (Pending& effect : effects) {
     effect.command.views(scratch_);
-    feed({effect.db, scratch_, effect.expiry}, effect.reach);
+    if (!scratch_.empty()) feed({effect.db, scratch_, effect.expiry}, effect.reach);
+    if (!effect.packed.empty()) feed_packed(effect.packed);
   }
 }
 
@@ -69,6 +140,7 @@ void Effects::flush_pending(Wrap wrap) {
   // Sinks must not produce effects. The list is moved away all the same, so that no effect would be lost.
   std::vector<Pending> pending = std::move(pending_);
   pending_.clear();
+  pending_bytes_ = 0;
   const bool has_record = std::exchange(has_record_, false);
   const auto behind = std::ranges::stable_partition(pending, [](const Pending& effect) { return !effect.behind; });
   const std::span together(pending.begin(), behind.begin());
@@ -87,7 +159,9 @@ void Effects::flush_pending(Wrap wrap) {
   }
   const auto remarks = static_cast<size_t>(std::ranges::count_if(together, &Pending::remark));
   const bool in_multi = envelope_open() && !envelope_silent_;
-  if ((wrap == Wrap::none && !has_record) || together.size() - remarks < 2) {
+  const bool single = together.size() - remarks < 2 &&
+                      std::ranges::all_of(together, [](const Pending& effect) { return effect.packed.empty(); });
+  if ((wrap == Wrap::none && !has_record) || single) {
     reach = remarks > 0 && !in_multi ? Reach::replicas : Reach::none;
   } else if (has_record && in_multi) {
     // Transactions cannot nest, and keys may be evicted between two requests of an envelope.
@@ -121,7 +195,9 @@ void Effects::open_envelope(int db, Reach reach) {
 void Effects::close_envelope() {
   add_to_envelope({Effect::kNoDb, kExec});
   envelope_ = Reach::none;
-  if (!behind_envelope_.empty()) feed_all(std::exchange(behind_envelope_, {}));
+  if (behind_envelope_.empty()) return;
+  std::vector<Pending> behind = std::exchange(behind_envelope_, {});
+  feed_all(behind);
 }
 
 }  // namespace holdfast::node

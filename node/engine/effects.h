@@ -6,6 +6,7 @@
 // since each stands alone. Executor thread only.
 #pragma once
 
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -34,6 +35,8 @@ class Effects {
     }
     return false;
   }
+
+  bool wanted_by(SinkKind kind) const;
 
   // Which kinds of sinks an effect is for, as bits.
   enum class Reach : uint8_t { none = 0, log = 1, replicas = 2, all = 3 };
@@ -66,6 +69,7 @@ class Effects {
   // Drops pending effects, for a process that ends in the middle of a script.
   void discard() {
     pending_.clear();
+    pending_bytes_ = 0;
     has_record_ = false;
   }
 
@@ -102,15 +106,18 @@ class Effects {
   struct Pending {
     int db;
     Reach reach;
-    OwnedCommand command;
+    OwnedCommand command;  // empty if this only continues the packed effects
     bool behind = false;
     bool expiry = false;
     bool remark = false;
+    std::string packed = {};  // the effects that follow it in a large unit
   };
   void keep(const Effect& effect, Reach reach, bool behind);
+  bool pack(const Effect& effect, Reach reach, size_t bytes);
+  void feed_packed(std::string& packed);
   void flush_pending(Wrap wrap);
   void feed(const Effect& effect, Reach reach);
-  void feed_all(std::span<const Pending> effects);
+  void feed_all(std::span<Pending> effects);
 
   bool enabled_ = true;
   bool has_record_ = false;
@@ -122,6 +129,7 @@ class Effects {
   std::vector<Pending> behind_envelope_;
   std::vector<Sink> sinks_;
   std::vector<Pending> pending_;
+  size_t pending_bytes_ = 0;
   std::vector<std::string_view> scratch_;
 };
 

@@ -10,6 +10,7 @@
 #include "node/engine/site_data.h"
 #include "node/engine/site_writes.h"
 #include "node/engine/statistics.h"
+#include "node/engine/unit_memory.h"
 #include "node/engine/unsynced_keys.h"
 
 namespace holdfast::node {
@@ -122,6 +123,8 @@ bool ExecutionUnit::run(const Request& request, const std::string_view* woken_by
   awaits_room_ = repeatable && evictor.guard() != nullptr && evictor.guard()->holds_for_room(call.session);
   if (awaits_room_) return false;
   call.error_counted = call.ran_script = false;
+  if (evictor.guard() != nullptr && evictor.guard()->unit != nullptr)
+    evictor.guard()->unit->spare_keys_of(call.request);
   if (changed_) {
     call.reply.error(
         fmt::format("ERR This command was executed, but its reply was dropped, because it would come too close to {}.",

@@ -9,6 +9,8 @@
 
 namespace holdfast::node {
 
+class UnitMemory;
+
 class MemoryGuard : public resp::MemoryRoom {
  public:
   const MemoryBudget& budget() const { return budget_; }
@@ -21,6 +23,8 @@ class MemoryGuard : public resp::MemoryRoom {
   virtual bool holds(server::Session& session, MemoryBudget::Growth growth) = 0;
   // Returns the same for a request that has found no room, but may find it once other replies have been sent.
   virtual bool holds_for_room(server::Session& session) = 0;
+
+  UnitMemory* unit = nullptr;  // of the client's transaction or script that is running
 
  protected:
   MemoryBudget budget_;

@@ -38,6 +38,7 @@
 #include "node/engine/site_replay.h"
 #include "node/engine/site_writes.h"
 #include "node/engine/statistics.h"
+#include "node/engine/unit_memory.h"
 #include "node/engine/unsynced_keys.h"
 #include "node/keyspace/compression_cycle.h"
 #include "node/scripting/script_cache.h"
@@ -132,6 +133,14 @@ static MemoryBudget::Growth growth_of(const Request& request, const MemoryBudget
   return unit.run(request) || !unit.awaits_room() ? server::Outcome::done : server::Outcome::retry_later;
 }
 
+// Returns false if the queue has no room. A large transaction that EXEC will discard anyway stops growing.
+[[gnu::noinline]] static bool queue_command(Node& node, Transaction& transaction, const Request& request) {
+  const size_t before = transaction.queued_bytes();
+  if (transaction.refused() && before >= resp::MemoryRoom::kStep) return true;
+  transaction.queue(request.args, request.flags);
+  return request.origin != Origin::client || UnitMemory::admits_queue(node, transaction, before);
+}
+
 [[gnu::noinline]] server::Outcome Node::run_escorted(Request& request) {
   if (read_escort_->defers_reads()) {
     server_->defer(request.session);
@@ -193,7 +202,10 @@ static MemoryBudget::Growth growth_of(const Request& request, const MemoryBudget
     if (config_.max_memory_bytes != 0) evictor_->make_room();
   }
   if (in_multi && !request.spec().has(command::kNeverQueued)) {
-    client->transaction.queue(request.args, request.flags);
+    if (!queue_command(*this, client->transaction, request)) {
+      reject(session, &request.command, evictor_->request_refusal());
+      return server::Outcome::done;
+    }
     if (request.spec().name == "select") {
       if (const auto db = parse_int64(request.args[1])) client->transaction.select_db(static_cast<int>(*db));
     }

@@ -62,6 +62,7 @@ RunningScript::RunningScript(Call& call, const scripting::Program& program, Scri
       caller_(call.session),
       rights_(rights),
       unit_(call),
+      memory_(call.node, call.origin, !rights.read_only),
       started_(call.node.clock().now()),
       next_look_(first_look(started_, call.node.config().busy_reply_threshold)) {
   call.node.set_running_script(this);
@@ -106,26 +107,25 @@ std::string RunningScript::busy_error() const {
   return fmt::format("BUSY Redis is busy running a script. You can only call {} or SHUTDOWN NOSAVE.", kill_command());
 }
 
-// As in Redis, maxmemory does not stop a script that has begun to write, but the kernel would. When the script ends, its
-// writes are also copied to the AOF and the replication stream.
-bool RunningScript::has_room_for(Words write) {
-  constexpr size_t kWordOverhead = 32;
-  size_t bytes = 0;
-  for (const std::string_view word : write) bytes += word.size() + kWordOverhead;
-  written_bytes_ += bytes;
-  if (written_bytes_ <= granted_bytes_) return true;
-  MemoryGuard* const guard = call_.node.evictor().guard();
-  const size_t copies = call_.node.effects().wanted() ? 2 * written_bytes_ : 0;
-  if (guard != nullptr && call_.origin == Origin::client &&
-      !guard->has_room(bytes + copies + 2 * resp::MemoryRoom::kStep, resp::MemoryRoom::Use::work, false)) {
-    return false;
-  }
-  granted_bytes_ = written_bytes_ + resp::MemoryRoom::kStep;
-  return true;
+void RunningScript::release_last_reply() {
+  if (caller_.replying || caller_.reply().buffer().size() <= resp::MemoryRoom::kStep) return;
+  caller_.reply().take_back(0);
+  caller_.reply().end_reply(false);
+}
+
+// As in Redis, maxmemory does not stop a script that has begun to write, but the kernel would. Failing after a removal would
+// lose data, so only the first change checks that the script's reply can fit.
+std::optional<std::string> RunningScript::refusal_for_memory(const Request& request) {
+  if (auto refused = memory_.refusal(request)) return refused;
+  const bool may_return_much = read_bytes_ > resp::MemoryRoom::kStep && !has_changed_data();
+  if ((!may_return_much || memory_.admits_removal(request, read_bytes_)) && memory_.admits_write(request)) return {};
+  memory_.spare_keys_of(request);
+  return call_.node.evictor().request_refusal();
 }
 
 std::string_view RunningScript::call(Words words, int protocol) {
   std::string& reply = caller_.reply().buffer();
+  if (reply.size() > resp::MemoryRoom::kUnasked) release_last_reply();
   reply.clear();
   caller_.set_protocol(protocol);
   CommandTable::Entry* command = call_.node.look_up(words);
@@ -138,9 +138,9 @@ std::string_view RunningScript::call(Words words, int protocol) {
     refused = fmt::format("ERR {} command is not allowed with BLOCK option from scripts", command->name);
     call_.node.statistics().count_error("-" + *refused);
   }
-  if (!refused && command->spec->has(command::kDenyOom) && !has_room_for(words)) {
-    refused = call_.node.evictor().request_refusal();
-    call_.node.statistics().count_error("-" + *refused);
+  if (!refused && command->spec->has(command::kWrite)) {
+    refused = refusal_for_memory({caller_, words, *command, call_.origin, Request::From::script});
+    if (refused) call_.node.statistics().count_error("-" + *refused);
   }
   if (refused) {
     caller_.reply().error(*refused);
@@ -148,6 +148,7 @@ std::string_view RunningScript::call(Words words, int protocol) {
     if (command->spec->has(command::kNoScript)) inherit_write_offsets(caller_, call_.session);
     unit_.run({caller_, words, *command, call_.origin, Request::From::script});
   }
+  read_bytes_ += reply.size();
   last_error_.clear();
   if (reply.starts_with('-')) last_error_.assign(reply, 0, reply.find('\r'));
   return reply;

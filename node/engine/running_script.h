@@ -8,6 +8,7 @@
 #include "node/engine/admission.h"
 #include "node/engine/call.h"
 #include "node/engine/execution_unit.h"
+#include "node/engine/unit_memory.h"
 #include "node/scripting/library/commands.h"
 #include "node/scripting/program.h"
 
@@ -31,6 +32,8 @@ class RunningScript final : public scripting::Commands {
   bool has_written() const { return rights_.has_written; }
   // Unlike has_written(), this is still false while its first write command is being validated.
   bool has_changed_data() const { return call_.keys.changes() != changes_at_start_; }
+  // Frees a large reply of its last command, which Lua has copied by then. Does nothing during a command.
+  void release_last_reply();
   // Returns what other clients get once it has run for long.
   std::string busy_error() const;
 
@@ -49,7 +52,7 @@ class RunningScript final : public scripting::Commands {
  private:
   std::string_view kill_command() const { return is_function() ? "FUNCTION KILL" : "SCRIPT KILL"; }
 
-  bool has_room_for(Words write);
+  std::optional<std::string> refusal_for_memory(const Request& request);
 
   // What the commands are run for: MONITOR calls it "lua". SELECT in a script changes nothing for the caller.
   class Caller final : public server::Session {
@@ -63,12 +66,12 @@ class RunningScript final : public scripting::Commands {
   Caller caller_;
   ScriptRights rights_;
   ExecutionUnit unit_;
+  UnitMemory memory_;
   const int64_t changes_at_start_ = call_.keys.changes();
   const Instant started_;
-  Instant next_look_;         // at what others want
-  size_t written_bytes_ = 0;  // of the commands that needed memory
-  size_t granted_bytes_ = resp::MemoryRoom::kUnasked;
-  bool slow_ = false;  // others have been let in
+  Instant next_look_;      // at what others want
+  size_t read_bytes_ = 0;  // of all replies
+  bool slow_ = false;      // others have been let in
   bool killed_ = false;
   std::string last_error_;  // the last command's reply without its line end, if it was one
 };

@@ -14,10 +14,12 @@
 #include "common/log/background.h"
 #include "common/log/log.h"
 #include "common/memory/allocation.h"
+#include "common/memory/pages.h"
 #include "common/memory/usage.h"
 #include "common/process/helper_thread.h"
 #include "common/process/urgency.h"
 #include "common/resp/request_parser.h"
+#include "common/resp/writer.h"
 #include "common/time/file_time.h"
 #include "node/formats/aof/aof_format.h"
 
@@ -29,8 +31,19 @@ constexpr Nanos kSyncInterval = Seconds(1);
 constexpr Nanos kDelayedSync = Seconds(2);
 constexpr Nanos kRoomInterval = Seconds(1);  // between tries to write what found no room
 constexpr Nanos kBetweenComplaints = Seconds(60);
-constexpr int kLooks = 4;                    // at the log threads, within kPatience
-constexpr size_t kKeptBuffer = 1024 * 1024;  // if a large turn grew a buffer beyond this, its memory is freed
+constexpr int kLooks = 4;                       // at the log threads, within kPatience
+constexpr size_t kKeptBuffer = 1024 * 1024;     // if a large turn grew a buffer beyond this, its memory is freed
+constexpr size_t kLargeTurn = 8 * kKeptBuffer;  // Its buffer is neither copied nor kept resident.
+
+// A large transaction must not be resident twice while its buffer grows.
+[[gnu::noinline]] void grow_large_buffer(std::string& text, std::span<const std::string_view> argv) {
+  constexpr size_t kAnnotations = 1024;
+  size_t needed = text.size() + kAnnotations;
+  for (const std::string_view word : argv) {
+    needed += resp::Writer::kBulkOverhead + (word.size() < memory::MutableText::kMappedFrom ? word.size() : 0);
+  }
+  if (needed > text.capacity()) memory::reserve_in_place_of(text, std::max(needed, 2 * text.capacity()));
+}
 
 // The allocator rounds a buffer up by as much as a quarter, which would otherwise count toward maxmemory.
 size_t buffer_memory(const resp::GatheredText& buffer) { return allocation_size(buffer.capacity() + 1); }
@@ -63,6 +76,8 @@ AofWriter::~AofWriter() { (void)close(); }
 void AofWriter::feed(const Effect& effect) {
   HOLDFAST_ASSERT(!effect.argv.empty() && !closed_);
   const size_t before = buffer_.size();
+  if (before >= kKeptBuffer) [[unlikely]]
+    grow_large_buffer(buffer_.text, effect.argv);
   if (timestamps_ && !in_transaction_) write_timestamp();
   const size_t begin = buffer_.size();
   if (effect.db >= 0 && effect.db != selected_db_) {
@@ -145,8 +160,10 @@ void AofWriter::flush() {
         }
       }
     } else {
-      enqueue({.bytes = buffer_, .end_offset = appended_});
+      const bool moves = buffer_.text.size() >= kLargeTurn;
+      enqueue({.bytes = moves ? std::exchange(buffer_, {}) : buffer_, .end_offset = appended_, .apart = moves});
     }
+    if (buffer_.text.size() >= kLargeTurn) memory::discard_pages(buffer_.text);
     buffer_.clear();
   }
   if (policy_ != FsyncPolicy::always && written_ != appended_ && worth_waiting()) wait_for_write();

@@ -130,16 +130,138 @@ def test_writes_are_reported_as_executed(space: Workspace, containers: Container
         assert client("GET n") == "47"
 
 
+def transaction(client: PlainClient, *commands: str) -> list | str:
+    for command in ("MULTI", *commands, "EXEC"):
+        client.send(command)
+    return [client.read() for _ in range(len(commands) + 2)][-1]
+
+
+def test_data_whose_reply_was_refused_is_not_removed(space: Workspace, containers: Containers) -> None:
+    with connect(space, containers) as client:
+        fill(client, "SADD k")
+        before = client("DEBUG DIGEST")
+        for first in ("SMEMBERS k", "COPY k new", "SUNIONSTORE new k k", "EVAL return(redis.call('SMEMBERS','k')) 0"):
+            for reply in transaction(client, first, "INCR n", "DEL k"):
+                assert_refused(reply)
+        assert_refused(client("EVAL", "redis.pcall('SMEMBERS', 'k') return redis.call('DEL', 'k')", 0))
+        assert client("DEBUG DIGEST") == before
+        # A transaction that has begun to write still executes its writes to other keys.
+        first, *refusals, last = transaction(client, "INCR n", "SMEMBERS k", "DEL k", "FLUSHALL", "EVAL return(redis.call('DEL','k')) 0", "DEL n")
+        for reply in refusals:
+            assert_refused(reply)
+        assert (first, last, client("DEBUG DIGEST")) == (1, 1, before)
+
+
+DRAIN = "local all = redis.call('LRANGE', 'k', 0, -1) redis.call('LTRIM', 'k', 1, 0) return all"
+DRAIN_IN_PARTS = ("local all = {} for i = 0, redis.call('LLEN', 'k') - 1 do all[i + 1] = redis.call('LINDEX', 'k', i) end "
+                  "redis.call('%s', 'k' %s) return all")
+
+
+@pytest.mark.parametrize(("script", "share", "fits"), [
+    (None, 0.445, True), (DRAIN, 0.26, True), (DRAIN_IN_PARTS % ("UNLINK", ""), 0.36, True), (DRAIN_IN_PARTS % ("LTRIM", ", 100, -1"), 0.36, False),
+], ids=["transaction", "script", "script-in-parts", "script-that-frees-little"])
+def test_a_drain_returns_the_data_or_changes_nothing(space: Workspace, containers: Containers, script: str | None, share: float, fits: bool) -> None:
+    elements = texts(int(LIMIT_MB * MB * share) // 1000, 1000)
+    with connect(space, containers) as client:
+        for at in range(0, len(elements), 100):
+            client("RPUSH", "k", *elements[at:at + 100])
+        reply = client("EVAL", script, 0) if script else transaction(client, "LRANGE k 0 -1", "DEL k")[0]
+        assert (reply == elements, client("LLEN k")) == (fits, 0 if fits else len(elements)), reply[:1]
+
+
+@pytest.mark.parametrize("writer", ["SET {} {}", "RPUSH list {} {}", "script"])
+def test_many_writes_in_one_unit_leave_room_for_the_aof_and_a_replica(space: Workspace, containers: Containers, writer: str) -> None:
+    conf = NODE + "maxmemory 75%\nappendonly yes\nauto-aof-rewrite-percentage 0\n"
+    primary = space.node("primary", conf, prefix=containers.prefix)
+    replica = space.node("replica", conf + f"replicaof 127.0.0.1 {primary.port}\n", prefix=containers.prefix)
+    with PlainClient(primary.port) as client, PlainClient(replica.port) as reader:
+        poll(lambda: "master_link_status:up" in reader("INFO replication"), 30, "the replica is in sync")
+        for at in range(0, 45_000, 500):
+            client("MSET", *itertools.chain.from_iterable((f"old{at + i}", text) for i, text in enumerate(texts(500, 1000))))
+        for count, fits in ((4000, True), (20_000, False)):
+            before = client("DEBUG DIGEST")
+            if writer == "script":
+                reply = client("EVAL", "for i = 1, ARGV[1] do redis.call('SET', i, ('x'):rep(1000)) end return 1", 0, count)
+                assert reply == 1 if fits else "earlier writes remain" in reply
+            else:
+                reply = transaction(client, *(writer.format(i, text) for i, text in enumerate(texts(count, 1000))))
+                assert len(reply) == count if fits else reply.startswith("EXECABORT") and client("DEBUG DIGEST") == before
+            assert client("WAIT 1 60000") == 1
+            assert reader("DEBUG DIGEST") == client("DEBUG DIGEST")
+        digest = client("DEBUG DIGEST")
+    replica.kill()
+    with PlainClient(primary.port) as client:
+        assert (client("DEBUG LOADAOF"), client("DEBUG DIGEST")) == ("OK", digest)
+
+
+def test_a_large_transaction_keeps_its_databases_and_messages_apart_in_the_aof(space: Workspace) -> None:
+    node = space.node("node", NODE + "appendonly yes\n")
+    commands = [f"SELECT {i % 3};RPUSH k {text};PUBLISH channel {i}".split(";") for i, text in enumerate(texts(2000, 1000))]
+    with PlainClient(node.port) as client:
+        assert len(transaction(client, *itertools.chain.from_iterable(commands))) == 6000
+        digest = client("DEBUG DIGEST")
+        assert (client("DEBUG LOADAOF"), client("DEBUG DIGEST")) == ("OK", digest)
+    log = b"".join(path.read_bytes() for path in space.folder.rglob("*.incr.aof"))
+    assert [log.count(word) for word in (b"MULTI", b"RPUSH", b"PUBLISH", b"EXEC")] == [1, 2000, 0, 1]
+
+
+def test_a_full_cache_executes_a_large_transaction(space: Workspace, containers: Containers) -> None:
+    with connect(space, containers, "maxmemory 75%\nmaxmemory-policy allkeys-lru\nappendonly yes\nauto-aof-rewrite-percentage 0\n") as client:
+        for at in range(0, 75_000, 500):
+            client("MSET", *itertools.chain.from_iterable((f"old{at + i}", text) for i, text in enumerate(texts(500, 1000))))
+        assert transaction(client, *(f"SET {i} {text}" for i, text in enumerate(texts(9000, 1000)))) == ["OK"] * 9000
+
+
+def test_without_maxmemory_a_queue_stops_growing(space: Workspace, containers: Containers) -> None:
+    command = "SET k " + "x" * 50_000
+    with connect(space, containers, "") as client:
+        client("MULTI")
+        (refusal,) = {client(command) for _ in range(2500)} - {"QUEUED"}
+        assert_refused(refusal)
+        assert client("EXEC").startswith("EXECABORT")
+
+
+def test_without_maxmemory_medium_replies_take_turns(space: Workspace, containers: Containers) -> None:
+    with connect(space, containers, "") as client, contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor(40) as pool:
+        for _ in range(6):
+            client("RPUSH", "k", *texts(500, 1000))
+        client.send(*["LRANGE k 0 -1"] * 50)
+        assert [len(client.read()) for _ in range(50)] == [3000] * 50
+        readers = [stack.enter_context(PlainClient(client.socket.getpeername()[1])) for _ in range(40)]
+        for reader in readers:
+            reader.send("LRANGE k 0 -1", "LRANGE k 0 -1")
+        assert list(pool.map(lambda reader: len(reader.read() + reader.read()), readers)) == [6000] * 40
+
+
+def test_a_request_with_too_many_arguments_is_refused(space: Workspace, containers: Containers) -> None:
+    with connect(space, containers) as client:
+        client.socket.sendall(b"*2000002\r\n$4\r\nSADD\r\n$1\r\nk\r\n" + b"$1\r\nx\r\n" * 5000)
+        assert client.read().startswith("OOM")
+
+
+def test_streams_leave_room_for_what_they_propagate(space: Workspace, containers: Containers) -> None:
+    with connect(space, containers, "maxmemory 75%\nappendonly yes\nauto-aof-rewrite-percentage 0\n") as client:
+        client("XGROUP CREATE k group 0 MKSTREAM")
+        for _ in range(50):
+            client.send(*(f"XADD k * f {text}" for text in texts(1000, 1000)), "XREADGROUP GROUP group first STREAMS k >")
+            assert len([client.read() for _ in range(1001)][-1][0][1]) == 1000
+        cursor, parts = "-", []
+        while cursor != "0-0":
+            cursor, entries, _ = client(f"XAUTOCLAIM k group second 0 {cursor} COUNT 50000")
+            parts.append(len(entries))
+        assert len(parts) > 1 and sum(parts) == 50_000
+        assert not isinstance(client("XADD", "k", "*", "f", "x" * 12 * MB), ReplyError)
+
+
 def test_a_long_string_is_not_copied_beyond_the_limit(space: Workspace, containers: Containers) -> None:
     value = os.urandom(LIMIT_MB * MB * 3 // 10).hex()
     with connect(space, containers) as client:
         assert client("SET", "k", value) == "OK"
         for command in ("COPY k new", "DUMP k", "BITOP NOT new k", "DEBUG OBJECT k"):
             assert_refused(client(command))
-        client.send("MULTI", "GET k", "SETRANGE k 0 x", "SETBIT k 0 1", "BITFIELD k SET u8 0 1", "EXEC")
-        reply, *refusals = [client.read() for _ in range(6)][-1]
-        assert reply == value
-        for refusal in refusals:
+        for change in ("SETRANGE k 0 x", "SETBIT k 0 1", "BITFIELD k SET u8 0 1"):
+            reply, refusal = transaction(client, "GET k", change)
+            assert reply == value
             assert_refused(refusal)
         assert client("SETRANGE k 0 x") == len(value)
 

@@ -141,6 +141,15 @@ class Claims {
   // Returns whether a claim with this time is the propagated form of XNACK.
   bool is_release(int64_t delivered_ms) const { return consumer_name().empty() && delivered_ms == 0; }
 
+  // Returns whether there is memory for another entry and its XCLAIM. If not, the reply ends here, as with COUNT.
+  bool has_room() {
+    constexpr size_t kClaimBytes = 2048;  // The writer keeps a quarter free, for the AOF and the replicas.
+    if (call_.reply.refused()) return false;
+    if (std::exchange(claimed_for_, changes_) == changes_ || call_.reply.claim(kClaimBytes)) return true;
+    call_.reply.take_back(call_.reply.buffer().size());
+    return false;
+  }
+
   size_t claimed() const { return claimed_; }
   size_t changes() const { return changes_; }
 
@@ -161,6 +170,7 @@ class Claims {
   Call& call_;
   StreamObject& stream_;
   StreamGroup& group_;
+  size_t claimed_for_ = 0;  // the number of changes whose memory has been claimed
   StreamConsumer* consumer_ = nullptr;
   size_t claimed_ = 0;
   size_t changes_ = 0;
@@ -324,7 +334,7 @@ void xautoclaim(Call& call) {
     const size_t cursor_mark = call.reply.buffer().size();
     const size_t mark = call.reply.begin_deferred();
     std::optional<StreamId> at = start;
-    for (int64_t tries = count * kTriesForEach; tries > 0 && count > 0; --tries) {
+    for (int64_t tries = count * kTriesForEach; tries > 0 && count > 0 && claims.has_room(); --tries) {
       const auto entry = group->pending().lower_bound(*at);
       at = entry ? std::optional(entry.id()) : std::nullopt;
       if (!at) break;

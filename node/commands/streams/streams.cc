@@ -55,10 +55,15 @@ void tell_addition(Call& call, const StreamAddOptions& options, const StreamObje
   const bool as_typed =
       id_was_given && !options.approximate && options.references_argument == 0 && options.producer_argument == 0;
   if (as_typed || !call.node.effects().wanted()) return;
-  std::vector<std::string> words(call.args.begin(), call.args.end());
-  if (!id_was_given) words[options.id_argument] = std::string_view(id.text());
-  make_trim_exact(options, stream, words);
-  call.rewrite(std::move(words));
+  const auto fields = call.args.subspan(options.id_argument + 1);  // They may be long, so they are not copied.
+  std::vector<std::string> head(call.args.begin(), fields.begin());
+  if (!id_was_given) head.back() = std::string_view(id.text());
+  make_trim_exact(options, stream, head);
+  std::vector<std::string_view> words;
+  words.reserve(head.size() + fields.size());
+  words.assign(head.begin(), head.end());
+  words.insert(words.end(), fields.begin(), fields.end());
+  call.rewrite(std::span<const std::string_view>(words));
 }
 
 void range(Call& call, StreamRange::Order order) {

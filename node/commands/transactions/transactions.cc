@@ -2,9 +2,11 @@
 #include "common/command/command_replies.h"
 #include "node/engine/admission.h"
 #include "node/engine/client_state.h"
+#include "node/engine/evictor.h"
 #include "node/engine/execution_unit.h"
 #include "node/engine/link_control.h"
 #include "node/engine/node.h"
+#include "node/engine/unit_memory.h"
 #include "node/transactions/watch_table.h"
 
 namespace holdfast::node {
@@ -17,34 +19,36 @@ void multi(Call& call) {
   call.reply.ok();
 }
 
-void run_queued(Call& exec, std::vector<OwnedCommand>& commands) {
+void run_one_queued(Call& exec, ExecutionUnit& unit, const UnitMemory& room, std::span<const std::string_view> args) {
+  CommandTable::Entry* command = exec.node.look_up(args);
+  if (command == nullptr) {  // renamed or removed since it was queued
+    return exec.reply.error(command::lookup_error_text(exec.node.table().lookup_error(args), args));
+  }
+  const Request request(exec.session, args, *command, exec.origin, Request::From::queue);
+  if (exec.origin == Origin::client) {
+    if (const auto refused = exec.node.admission().refusal(request)) return exec.reply.error(*refused);
+    if (const auto refused = room.refusal(request)) return exec.reply.error(*refused);
+  }
+  const size_t reply_begin = exec.reply.buffer().size();
+  if (exec.session.link == nullptr) {
+    unit.run(request);
+  } else {
+    exec.node.links()->run_queued(exec.session, args, [&] { unit.run(request); });
+  }
+  if (exec.origin == Origin::primary) {
+    exec.node.check_primary_reply(std::string_view(exec.reply.buffer()).substr(reply_begin), args);
+  }
+}
+
+void run_queued(Call& exec, std::vector<OwnedCommand>& commands, const UnitMemory& room) {
   exec.reply.array(commands.size());
   ExecutionUnit unit(exec);
   std::vector<std::string_view> args;
-  for (OwnedCommand& queued : commands) {
+  for (OwnedCommand& slot : commands) {
+    OwnedCommand queued = std::move(slot);  // The next command can reuse its memory.
     queued.views(args);
     const memory::TextOffer offer(queued.texts());
-    CommandTable::Entry* command = exec.node.look_up(args);
-    if (command == nullptr) {  // renamed or removed since it was queued
-      exec.reply.error(command::lookup_error_text(exec.node.table().lookup_error(args), args));
-      continue;
-    }
-    const Request request(exec.session, args, *command, exec.origin, Request::From::queue);
-    if (exec.origin == Origin::client) {
-      if (const auto refused = exec.node.admission().refusal(request)) {
-        exec.reply.error(*refused);
-        continue;
-      }
-    }
-    const size_t reply_begin = exec.reply.buffer().size();
-    if (exec.session.link == nullptr) {
-      unit.run(request);
-    } else {
-      exec.node.links()->run_queued(exec.session, args, [&] { unit.run(request); });
-    }
-    if (exec.origin == Origin::primary) {
-      exec.node.check_primary_reply(std::string_view(exec.reply.buffer()).substr(reply_begin), args);
-    }
+    run_one_queued(exec, unit, room, args);
   }
   exec.reply_dependence = unit.reply_dependence();
 }
@@ -54,6 +58,8 @@ void exec(Call& call) {
   if (!transaction.open()) return call.reply.error("ERR EXEC without MULTI");
   const bool refused = transaction.refused();
   const bool stale = transaction.stale() || WatchTable::expired_since_watch(transaction, call.keys);
+  const bool may_write = (transaction.flags() & (command::kWrite | command::kMayReplicate)) != 0;
+  const bool is_large = transaction.queued_bytes() > resp::MemoryRoom::kStep;
   std::vector<OwnedCommand> commands = transaction.take();
   call.node.watches().unwatch(transaction);
   if (refused) {
@@ -64,7 +70,11 @@ void exec(Call& call) {
   }
   if (stale) return call.reply.null_array();
   call.no_propagation();  // the queued commands propagate themselves
-  run_queued(call, commands);
+  UnitMemory room(call.node, call.origin, may_write);
+  if (is_large && !room.admits_transaction(commands)) {
+    return call.reply.error("EXECABORT Transaction discarded because of: " + call.node.evictor().request_refusal());
+  }
+  run_queued(call, commands, room);
 }
 
 void discard(Call& call) {

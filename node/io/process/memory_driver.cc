@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <string_view>
+#include <thread>
 #include <utility>
 
 #include "common/log/log.h"
@@ -12,8 +13,10 @@
 #include "node/engine/evictor.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
+#include "node/engine/process_control.h"
 #include "node/engine/running_script.h"
 #include "node/engine/site_data.h"
+#include "node/engine/unit_memory.h"
 #include "node/io/background/compactor.h"
 #include "node/io/background/process_facts.h"
 #include "node/io/persistence/snapshot_runner.h"
@@ -58,10 +61,10 @@ MemoryDriver::MemoryDriver(boost::asio::io_context& io, const Parts& parts) : pa
     using enum lua::State::Room;
     // A function library from the primary or from a file must load in any case.
     if (parts_.node.running_script() == nullptr || (bytes <= kUnasked && !budget_.enabled())) return plenty;
-    const uint64_t resident = resident_after_purge(block) + block;
+    const uint64_t resident = resident_after_purge(block) + block + (unit == nullptr ? 0 : unit->reserved_bytes());
     if (budget_.pressure_at(resident) == MemoryPressure::none && budget_.fits_request(resident + bytes / 4, false))
       return plenty;
-    return bytes <= kUnasked || fits_request(block, script_has_written()) ? scarce : none;
+    return bytes <= kUnasked || fits_request(block, unit_may_write()) ? scarce : none;
   });
 }
 
@@ -92,23 +95,53 @@ uint64_t MemoryDriver::resident_after_purge(uint64_t planned) {
 }
 
 bool MemoryDriver::fits_request(uint64_t bytes, bool costly) const {
+  if (unit != nullptr) bytes += unit->reserved_bytes();
   if (budget_.fits_request(anonymous_resident_bytes() + bytes, costly)) return true;
   release_free_memory();
   return budget_.fits_request(anonymous_resident_bytes() + bytes, costly);
 }
 
-bool MemoryDriver::script_has_written() const {
-  return parts_.node.running_script() != nullptr && parts_.node.running_script()->has_written();
+bool MemoryDriver::unit_may_write() const { return unit != nullptr && unit->may_write(); }
+
+// Blocks the executor, so it is only for a script that would otherwise fail.
+void MemoryDriver::await_lazy_free(uint64_t bytes) const {
+  Node& node = parts_.node;
+  const Instant end = node.clock().now() + MemoryBudget::kPatience;
+  for (const PendingGarbage garbage(node.keys().reclaimer()); !garbage.freed() && node.clock().now() < end;) {
+    if (fits_request(bytes, true)) return;
+    std::this_thread::sleep_for(kCheckPeriod);
+  }
 }
 
 // Refusing input disconnects its client, and the reply of a write may be the only copy of what it has removed.
 bool MemoryDriver::has_room(size_t bytes, Use use, bool short_before) {
   const bool writes = KeyScope::current().author != 0;
-  const bool costly = (use != Use::work && (use != Use::reply || writes)) || script_has_written();
-  constexpr size_t kCopiesWhenPropagated = 3;
-  if (use == Use::arguments && parts_.node.effects().wanted()) bytes *= kCopiesWhenPropagated;
+  const bool costly = use == Use::long_argument || (use == Use::reply && writes) || unit_may_write();
   // Each further read of a long transaction would measure again, only to get the same answer.
-  return (costly || !short_before) && fits_request(bytes, costly);
+  if (!costly) return !short_before && fits_request(bytes, false);
+  if (fits_request(bytes, true)) return true;
+  RunningScript* const script = parts_.node.running_script();
+  if (script == nullptr) return false;
+  // A script that returns what it has deleted needs the memory of that data.
+  script->release_last_reply();
+  if (script->has_changed_data()) await_lazy_free(bytes);
+  return fits_request(bytes, true);
+}
+
+bool MemoryDriver::has_room_for_request(std::string_view command, size_t arguments, size_t bytes) {
+  constexpr size_t kCopiesWhenPropagated = 3, kViewBytes = 32, kElementOverhead = 64;
+  const CommandTable::Entry* entry = parts_.node.table().find(command);
+  const bool stores =
+      entry != nullptr && entry->spec->has(command::kDenyOom | command::kRunsScript | command::kRunsFunction);
+  const size_t copies = parts_.node.effects().wanted() ? kCopiesWhenPropagated * bytes : bytes;
+  const size_t views = arguments * kViewBytes;  // of the parser, whose array is in memory twice while it grows
+  return fits_request(stores ? copies + views + arguments * kElementOverhead : std::max(copies, views), true);
+}
+
+// With a budget, the node delays readers between their commands instead.
+bool MemoryDriver::is_crowded() const {
+  return !budget_.enabled() && parts_.node.server().output_memory.all_waiting() >= RoomWait::kLeastOutput &&
+         parts_.node.process().used_memory() > budget_.hard_limit() / 2;
 }
 
 void MemoryDriver::measure() {

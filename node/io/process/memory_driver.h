@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <string_view>
 #include <vector>
 
 #include "common/net/timer.h"
@@ -34,6 +35,8 @@ class MemoryDriver final : public MemoryGuard {
   bool holds(server::Session& session, MemoryBudget::Growth growth) override;
   bool holds_for_room(server::Session& session) override;
   bool has_room(size_t bytes, Use use, bool short_before) override;
+  bool has_room_for_request(std::string_view command, size_t arguments, size_t bytes) override;
+  bool is_crowded() const override;
 
  private:
   struct Held {
@@ -49,7 +52,8 @@ class MemoryDriver final : public MemoryGuard {
 
   uint64_t resident_after_purge(uint64_t planned);
   bool fits_request(uint64_t bytes, bool costly) const;
-  bool script_has_written() const;
+  void await_lazy_free(uint64_t bytes) const;
+  bool unit_may_write() const;
   bool must_wait(const server::Session& session, MemoryBudget::Growth growth) const;
   void check_soon();
   void release();

@@ -24,6 +24,8 @@ class LimitedReply : public testing::Test, public MemoryRoom {
     ++questions;
     return text.size() + used + bytes <= most;
   }
+  bool has_room_for_request(std::string_view, size_t, size_t) override { return true; }
+  bool is_crowded() const override { return crowded; }
   void write_megabytes(size_t count) {
     for (size_t i = 0; i < count * 1024; ++i) reply.bulk(element);
   }
@@ -32,7 +34,7 @@ class LimitedReply : public testing::Test, public MemoryRoom {
   std::string text;
   LongParts parts;
   Writer reply{text};
-  bool replying = true;
+  bool replying = true, crowded = false;
   size_t most = 20 * kMegabyte, used = 0, questions = 0;
 };
 
@@ -42,6 +44,15 @@ TEST_F(LimitedReply, AnOrdinaryReplyAsksForNothing) {
   EXPECT_TRUE(reply.claim(kMegabyte));
   EXPECT_FALSE(reply.refused());
   EXPECT_EQ(questions, 0U);
+}
+
+TEST_F(LimitedReply, AMediumReplyAsksInACrowd) {
+  most = 0;
+  crowded = true;
+  for (int i = 0; i < 60; ++i) reply.bulk(element);
+  EXPECT_EQ(questions, 0U);
+  write_megabytes(1);
+  EXPECT_TRUE(reply.refused());
 }
 
 TEST_F(LimitedReply, CanUseNearlyAllOfTheRoomAlthoughItsBufferMoves) {

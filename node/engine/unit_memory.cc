@@ -1,0 +1,139 @@
+#include "node/engine/unit_memory.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "node/engine/evictor.h"
+#include "node/engine/node.h"
+#include "node/engine/persistence_control.h"
+
+namespace holdfast::node {
+namespace {
+
+using resp::MemoryRoom;
+
+struct WriteCost {
+  size_t propagated = 0;  // for each copy
+  size_t stored = 0;
+};
+
+// `shared_from`: the dataset and the sinks share a word of this length instead of copying it.
+WriteCost cost_of_write(const command::CommandSpec& spec, std::span<const std::string_view> words, size_t shared_from) {
+  constexpr size_t kFraming = 12, kElementOverhead = 32;
+  size_t bytes = 0;
+  for (const std::string_view word : words) bytes += word.size() < shared_from ? word.size() : 0;
+  return {.propagated = bytes + words.size() * kFraming,
+          .stored = spec.has(command::kDenyOom) ? bytes + (words.size() - 1) * kElementOverhead : 0};
+}
+
+// A replica, which cannot refuse, also holds a whole transaction as input. It must fit a container of the same size.
+size_t copies_of_writes(Node& node) {
+  const Effects& effects = node.effects();
+  return (effects.wanted_by(Effects::SinkKind::stream) ? 2U : 0U) + (node.persistence().aof_enabled() ? 1U : 0U);
+}
+
+UnitMemory* running_unit(Node& node, bool limited) { return limited ? node.evictor().guard()->unit : nullptr; }
+
+}  // namespace
+
+UnitMemory::UnitMemory(Node& node, Origin origin, bool may_write)
+    : node_(node),
+      limited_(origin == Origin::client && node.evictor().guard() != nullptr),
+      whole_(running_unit(node, limited_) == nullptr ? *this : *running_unit(node, limited_)),
+      may_write_(may_write),
+      changes_at_start_(node.keys().changes()) {
+  if (limited_) node.evictor().guard()->unit = &whole_;
+}
+
+UnitMemory::~UnitMemory() {
+  if (limited_ && &whole_ == this) node_.evictor().guard()->unit = nullptr;
+}
+
+bool UnitMemory::admits_queue(Node& node, const Transaction& transaction, size_t bytes_before) {
+  MemoryGuard* const guard = node.evictor().guard();
+  if (guard == nullptr || transaction.queued_bytes() / MemoryRoom::kStep == bytes_before / MemoryRoom::kStep)
+    return true;
+  const size_t moved = transaction.size() * sizeof(OwnedCommand);  // when the queue grows
+  return guard->has_room(moved + MemoryRoom::kStep, MemoryRoom::Use::long_argument, false);
+}
+
+// The pending effects turn into the first copy. Only the largest one is in memory beside all of its copies.
+bool UnitMemory::reserve(size_t written, size_t largest, size_t needed_now) {
+  const size_t copies = copies_of_writes(node_), before = whole_.reserved_;
+  whole_.reserved_ = copies == 0 ? 0 : (copies - 1) * written + largest;
+  if (node_.evictor().guard()->has_room(needed_now + MemoryRoom::kStep, MemoryRoom::Use::work, false)) return true;
+  whole_.reserved_ = before;
+  return false;
+}
+
+bool UnitMemory::admits_transaction(std::span<const OwnedCommand> commands) {
+  constexpr size_t kMostWordsOfSet = 6;
+  if (!limited_ || !may_write_) return true;
+  size_t stored = 0;
+  std::vector<std::string_view> words;
+  for (const OwnedCommand& queued : commands) {
+    queued.views(words);
+    const CommandTable::Entry* command = node_.look_up(words);
+    if (command == nullptr || !command->spec->has(command::kWrite | command::kMayReplicate)) continue;
+    const WriteCost cost = cost_of_write(*command->spec, words, memory::MutableText::kMappedFrom);
+    written_ += cost.propagated;
+    largest_ = std::max(largest_, cost.propagated);
+    // A single string is about as large as its queued command, and takes over the memory that the previous one has freed.
+    if (command->spec->group != "string" || words.size() > kMostWordsOfSet) stored += cost.stored;
+  }
+  return reserve(written_, largest_, stored + (node_.effects().wanted() ? written_ : 0));
+}
+
+bool UnitMemory::admits_write(const Request& write) {
+  if (!limited_) return true;
+  const WriteCost cost = cost_of_write(write.spec(), write.args, SIZE_MAX);
+  const size_t written = whole_.written_ + cost.propagated, largest = std::max(whole_.largest_, cost.propagated);
+  const size_t needed = cost.stored + cost.propagated;
+  if (needed <= whole_.unasked_) {
+    whole_.unasked_ -= needed;
+  } else if (reserve(written, largest, needed + MemoryRoom::kStep)) {
+    whole_.unasked_ = MemoryRoom::kStep;
+  } else {
+    return false;
+  }
+  whole_.written_ = written;
+  whole_.largest_ = largest;
+  return true;
+}
+
+bool UnitMemory::admits_removal(const Request& write, size_t read_bytes) const {
+  if (!limited_ || write.spec().has(command::kDenyOom)) return true;
+  size_t held = std::min<size_t>(read_bytes, node_.script_memory());
+  if (write.spec().name == "del" || write.spec().name == "unlink") {
+    for (const std::string_view key : write.args.subspan(1)) {
+      if (const Entry* entry = node_.keys().find_raw(write.session.db, key))
+        held -= std::min(held, entry->memory_bytes());
+    }
+  }
+  return held <= MemoryRoom::kStep ||
+         node_.evictor().guard()->has_room(held + 2 * MemoryRoom::kStep, MemoryRoom::Use::work, false);
+}
+
+void UnitMemory::spare_keys_of(const Request& refused) {
+  const command::KeyPositions keys = refused.key_positions();
+  // A script or SORT may read keys that it does not name.
+  if (node_.keys().changes() == whole_.changes_at_start_ || keys.empty() ||
+      refused.spec().has(command::kRunsScript | command::kRunsFunction) || refused.spec().name.starts_with("sort")) {
+    whole_.spares_all_ = true;
+  }
+  for (const int at : keys) whole_.spared_.emplace(refused.args[static_cast<size_t>(at)]);
+}
+
+std::optional<std::string> UnitMemory::refusal_to_change(const Request& request) const {
+  if (!request.spec().has(command::kWrite)) return std::nullopt;
+  const command::KeyPositions keys = request.key_positions();
+  bool is_spared = whole_.spares_all_ || keys.empty();
+  for (const int at : keys) is_spared |= whole_.spared_.contains(request.args[static_cast<size_t>(at)]);
+  if (!is_spared) return std::nullopt;
+  return fmt::format(
+      "OOM this command was skipped, because an earlier one would have come too close to {}. This "
+      "command changed nothing.",
+      node_.evictor().hard_limit_text());
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,69 @@
+// Keeps a client's transaction or script within the memory limit, and keeps a refusal inside it from losing data.
+//
+// The AOF and the replication stream copy the writes only after the last command, when nothing can be refused any more, so
+// their memory is reserved earlier. See docs/internals/memory-limits.md. Executor thread only.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "common/resp/memory_room.h"
+#include "node/engine/request.h"
+#include "node/transactions/transaction.h"
+
+namespace holdfast::node {
+
+class Node;
+
+class UnitMemory {
+ public:
+  // Lives as long as EXEC or a script runs. A script inside EXEC shares the transaction's state.
+  UnitMemory(Node& node, Origin origin, bool may_write);
+  ~UnitMemory();
+  UnitMemory(const UnitMemory&) = delete;
+  UnitMemory& operator=(const UnitMemory&) = delete;
+
+  // Returns whether the node can afford a transaction whose queue has just grown from `bytes_before`.
+  static bool admits_queue(Node& node, const Transaction& transaction, size_t bytes_before);
+  // Returns whether all writes of a transaction fit.
+  bool admits_transaction(std::span<const OwnedCommand> commands);
+  // Returns whether a script's next write fits.
+  bool admits_write(const Request& write);
+  // Returns whether a script that has read `read_bytes` could still return them after this command.
+  bool admits_removal(const Request& write, size_t read_bytes) const;
+
+  // Records that a command's reply or result was refused. Its keys may hold the only copy of that data. If nothing
+  // has changed so far, all keys are spared, so that a transaction has no effect at all.
+  void spare_keys_of(const Request& refused);
+  bool has_refused() const { return whole_.spares_all_ || !whole_.spared_.empty(); }
+  // Returns an error if the command could change such a key.
+  std::optional<std::string> refusal(const Request& request) const {
+    return has_refused() ? refusal_to_change(request) : std::nullopt;
+  }
+
+  bool may_write() const { return may_write_; }
+  // Returns the memory that the writes will still need when the unit closes.
+  size_t reserved_bytes() const { return reserved_; }
+
+ private:
+  std::optional<std::string> refusal_to_change(const Request& request) const;
+  bool reserve(size_t written, size_t largest, size_t needed_now);
+
+  Node& node_;
+  const bool limited_;
+  UnitMemory& whole_;  // the outermost one, which has the state below
+  const bool may_write_;
+  const int64_t changes_at_start_;
+  size_t written_ = 0, largest_ = 0, reserved_ = 0;
+  size_t unasked_ = resp::MemoryRoom::kStep;  // what a script may write before it asks again
+  bool spares_all_ = false;
+  std::set<std::string, std::less<>> spared_;
+};
+
+}  // namespace holdfast::node
