@@ -14,12 +14,14 @@ const Tally* find_tally(const CellMetadata& metadata, const Tally& wanted) {
 }
 
 // Returns whether `ahead` has a client's write or removal that `behind` does not know. An element's write no longer counts
-// once it is evicted, because its collection must be restored whole.
+// once it is evicted, because its collection must be restored whole, unless `ahead` has restored a later value.
 bool has_other_write(const CellMetadata& ahead, const CellMetadata& behind, const MergeInput& input) {
   const auto is_other_write = [&](const Put& put) {
     if (put.restores() || put.stamp.round <= input.state.horizon()) return false;
     if (put.fate != Fate::evicted) return !behind.covers(put);
-    return input.type <= CellType::json && !put.removes && !behind.covers({put.stamp});
+    if (put.removes || behind.covers({put.stamp})) return false;
+    const auto is_later = [&](const Put& other) { return !other.implied && other.stamp > put.stamp; };
+    return input.type <= CellType::json || (ahead.put && std::ranges::none_of(behind.ended, is_later));
   };
   return (ahead.put && is_other_write(*ahead.put)) || std::ranges::any_of(ahead.ended, is_other_write);
 }
