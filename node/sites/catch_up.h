@@ -34,4 +34,19 @@ class CatchUp {
   bool ended_ = false;
 };
 
+// Tells whether the peer is catching up with a third site, or has yet to pass on what it got from there.
+class RelayedBacklog {
+ public:
+  void set_peer_catching_up(bool catching_up) {
+    // The batch that is arriving may have begun before the peer had everything, but the next one cannot have.
+    if (std::exchange(peer_catching_up_, catching_up)) awaited_batches_ = 2;
+  }
+  void batch_ended() { awaited_batches_ -= awaited_batches_ > 0 ? 1 : 0; }
+  bool remains() const { return peer_catching_up_ || awaited_batches_ > 0; }
+
+ private:
+  bool peer_catching_up_ = false;
+  int awaited_batches_ = 0;
+};
+
 }  // namespace holdfast::node::sites

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <optional>
 
-#include "node/sites/key_filter.h"
 #include "node/sites/readiness.h"
+#include "node/sites/undelivered_keys.h"
 
 namespace holdfast::node::sites {
 
@@ -29,9 +29,8 @@ class RelinkPace {
 struct Continuity {
   KnownReadiness readiness;
   RelinkPace relink_pace;
-  // The keys that a cache's clients have written or deleted, and whose new state a peer may be missing.
-  std::optional<KeyFilter> isolated_writes;
-  bool must_purge = false;  // The cache has taken a peer's data, in which those keys are outdated.
+  std::optional<UndeliveredKeys> undelivered;  // in a cache that relinks
+  bool must_purge = false;                     // The cache has taken a peer's data, in which those keys are outdated.
 };
 
 }  // namespace holdfast::node::sites

@@ -17,7 +17,7 @@ void Handshake::take_term() {
 
 void Handshake::receive_status(Peer& peer, const Status& status) {
   if (peer.link->exchange) {
-    peer.link->peer_relays = status.stance == Stance::relaying;
+    peer.link->relayed.set_peer_catching_up(status.stance == Stance::relaying);
     if (status.stance != Stance::link && status.stance != Stance::relaying)
       peer.close_link("the peer has withdrawn from the site link");
     return;

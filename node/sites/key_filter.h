@@ -1,7 +1,7 @@
-// A Bloom filter of keys. Its size is fixed, so with ever more keys it contains ever more others too.
+// A set of keys that lists their hashes while they are few, and then becomes a Bloom filter. That has a fixed size, so with
+// ever more keys it contains ever more others too.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <string_view>
@@ -13,29 +13,24 @@ namespace holdfast::node::sites {
 
 class KeyFilter {
  public:
-  explicit KeyFilter(size_t bytes) : words_(std::max<size_t>(bytes / sizeof(uint64_t), 1)) {}
+  explicit KeyFilter(size_t most_bytes);
+  static KeyFilter of_all_keys();
 
-  void add(Key key) {
-    const uint64_t hash = hash_of(key);
-    words_[hash % words_.size()] |= bits_of(hash);
-  }
-  void add_all() { std::ranges::fill(words_, UINT64_MAX); }
-  bool may_contain(Key key) const {
-    const uint64_t hash = hash_of(key);
-    return (words_[hash % words_.size()] & bits_of(hash)) == bits_of(hash);
-  }
-  size_t bytes() const { return words_.size() * sizeof(uint64_t); }
+  void add(Key key) { add_hash(hash_of(key)); }
+  void add(const KeyFilter& other);
+  // Becomes a Bloom filter now. Until then, may_contain() searches the list.
+  void index();
+  bool may_contain(Key key) const;
+  size_t bytes() const { return (listed_.capacity() + words_.capacity()) * sizeof(uint64_t); }
 
  private:
   static uint64_t hash_of(Key key) {
     return (std::hash<std::string_view>()(key.name) + static_cast<uint64_t>(key.db)) * 0x9e3779b97f4a7c15;
   }
-  // All bits of a key are in one word, so that a write costs one cache miss.
-  static uint64_t bits_of(uint64_t hash) {
-    return 1ULL << (hash >> 58) | 1ULL << (hash >> 52 & 63) | 1ULL << (hash >> 46 & 63);
-  }
+  void add_hash(uint64_t hash);
 
-  std::vector<uint64_t> words_;
+  size_t word_count_;  // a power of two, so that filters of different sizes can be combined
+  std::vector<uint64_t> listed_, words_;
 };
 
 }  // namespace holdfast::node::sites

@@ -163,6 +163,7 @@ bool Peer::receive_packet(const Packet& packet) {
   advanced_ |= reception->taken && (!packet.keys.empty() || (reason.empty() && !link->catch_up.ended()));
   if (reception->taken && packet.ends_batch && link->exchange->caught_up()) {
     link->catch_up.batch_ended(site_.env.now());
+    link->relayed.batch_ended();
     has_caught_up_ |= link->catch_up.ended();
   } else {
     link->catch_up.batch_continues(site_.env.now());
@@ -186,7 +187,7 @@ bool Peer::has_answered(StartWait::Goal goal) const {
 void Peer::add_to(StartWait::Finding& finding, const StartWait& wait) {
   // A site link that keeps failing begins its first batch again and again, which is no progress.
   constexpr int kMostAttempts = 8;
-  const bool is_relayed = link && link->peer_relays;
+  const bool is_relayed = link && link->relayed.remains();
   const bool catching_up = (is_relayed || !has_caught_up_) && exchanges_ > 0 && exchanges_ <= kMostAttempts;
   finding.unanswered |= !has_answered(wait.goal()) && (link || !wait.excuses(name));
   finding.catching_up |= catching_up;
@@ -200,7 +201,8 @@ void Peer::set_relaying(bool relays) {
 
 bool Peer::is_ahead() const {
   if (!link) return objects_to(site_.options.eviction) && !has_agreed_to(site_.options.eviction);
-  return link->exchange ? is_sending_backlog() || link->peer_relays : link->relinks || asks_for_data(link->stance);
+  return link->exchange ? is_sending_backlog() || link->relayed.remains()
+                        : link->relinks || asks_for_data(link->stance);
 }
 
 bool Peer::is_silent() const { return site_.rounds.silence_of(name) >= kMissedHeartbeats; }

@@ -39,7 +39,8 @@ struct SiteLink {
   Side offered_side;             // in this primary's greeting
   bool relinks = false;          // This cache is to take the peer's data without an operator.
   CatchUp catch_up;
-  bool relays = false, peer_relays = false;  // That side is catching up with a third site.
+  bool relays = false;  // This site is catching up with a third one.
+  RelayedBacklog relayed;
 };
 
 class Peer {

@@ -13,10 +13,6 @@ bool takes_publications(const Peer& peer) {
   return peer.link && peer.link->exchange && peer.link->pair.version >= kFirstVersionWithPublications;
 }
 
-// This site's report of the next round follows its writes. A member has that report before it begins the round after,
-// and this site begins the third round once all members have reported the second.
-constexpr Round kRoundsUntilDelivered = 3;
-
 }  // namespace
 
 SiteMachine::SiteMachine(SiteOptions options, SiteEnvironment& env, SiteStore& store, SiteState& state,
@@ -39,6 +35,7 @@ SiteMachine::SiteMachine(SiteOptions options, SiteEnvironment& env, SiteStore& s
                          .has_followed = site_.env.announced_time().has_value(),
                          .predecessor = continuity_.readiness.inherited(site_.env.now())},
                         site_.env.now());
+  started_without_peers_ = start_wait_.goal() == StartWait::Goal::caught_up && peers_.empty();
   handshake_.take_term();
   if (detached) handshake_.choose_founder();
   site_.rounds.propagate();
@@ -51,6 +48,7 @@ void SiteMachine::configure(SiteOptions options) {
       peer.close_connections("this site's settings have changed, so the sites compare them again");
   }
   site_.options = std::move(options);
+  started_without_peers_ &= site_.options.peers.empty();
   peers_.remove_if([&](Peer& peer) {
     if (std::ranges::count(site_.options.peers, peer.name) > 0) return false;
     peer.close_connections({});
@@ -70,7 +68,7 @@ void SiteMachine::stop() {
 bool SiteMachine::poll() {
   if (stopped_) return false;
   if (!site_.state.exists()) handshake_.choose_founder();
-  track_isolated_writes();
+  track_undelivered_keys();
   if (at_limit()) enforce_limit();
   if (!handshake_.syncing() && site_.state.exists()) poll_rounds();
   choose_relaying();
@@ -98,7 +96,8 @@ void SiteMachine::poll_peer(Peer& peer) {
 }
 
 void SiteMachine::poll_start_wait() {
-  StartWait::Finding finding{.syncing = syncs_before_serving(), .has_accepted_writes = site_.accepted_writes};
+  StartWait::Finding finding{
+      .syncing = syncs_before_serving(), .unanswered = cannot_catch_up(), .has_accepted_writes = clients_have_written_};
   for (Peer& peer : peers_) peer.add_to(finding, start_wait_);
   start_wait_.poll(finding, site_.options.start_timeout, site_.env.now());
 }
@@ -197,8 +196,7 @@ bool SiteMachine::receive_on_link(Peer& peer, const Message& message) {
              piece != nullptr && asks_for_data(peer.link->stance)) {
     site_.env.receive_snapshot(peer.link->pair.input, piece->bytes, piece->last);
     if (piece->last) {
-      track_isolated_writes();
-      continuity_.must_purge = peer.link->relinks && continuity_.isolated_writes;
+      prepare_purge(peer);
       stop();
     }
   } else {
@@ -247,10 +245,15 @@ bool SiteMachine::syncs_before_serving() const {
   return handshake_.syncing() && (start_wait_.active() || !handshake_.relinking());
 }
 
+bool SiteMachine::cannot_catch_up() const {
+  return started_without_peers_ && count_members([](const Exchange&) { return true; }).first > 0;
+}
+
 Readiness SiteMachine::readiness() const {
   const bool waiting =
       syncs_before_serving() || (start_wait_.active() && start_wait_.goal() == StartWait::Goal::caught_up);
-  Readiness readiness{waiting, waiting || continuity_.must_purge || std::ranges::any_of(peers_, &Peer::is_ahead)};
+  Readiness readiness{
+      waiting, waiting || continuity_.must_purge || cannot_catch_up() || std::ranges::any_of(peers_, &Peer::is_ahead)};
   for (const Peer& peer : peers_) {
     if (peer.is_silent()) readiness.silent_peers.push_back(peer.name);
   }
@@ -286,9 +289,16 @@ WriteAccess SiteMachine::write_access() const {
 }
 
 KeyEditor SiteMachine::edit(Key key) {
-  written_in_ = site_.state.round;
-  if (continuity_.isolated_writes) [[unlikely]]
-    continuity_.isolated_writes->add(key);
+  clients_have_written_ = true;
+  if (continuity_.undelivered) continuity_.undelivered->add(key);
+  return open_editor(key);
+}
+
+// Without a later expiry, a key only goes sooner. Purging it would take it from the clients of all other sites.
+KeyEditor SiteMachine::edit_expiry(Key key, std::optional<WallTime> expiry) {
+  if (!continuity_.undelivered || (expiry && *expiry < site_.store.open(key).expiry().value_or(WallTime::max())))
+    return edit(key);
+  clients_have_written_ = true;
   return open_editor(key);
 }
 
@@ -300,8 +310,7 @@ KeyEditor SiteMachine::open_editor(Key key) {
 }
 
 void SiteMachine::evict(Key key) {
-  const std::optional<KeyFilter>& outdated = continuity_.isolated_writes;
-  const bool is_outdated = continuity_.must_purge && outdated && outdated->may_contain(key);
+  const bool is_outdated = continuity_.must_purge && continuity_.undelivered->outdated().may_contain(key);
   KeyEditor editor = open_editor(key);
   is_outdated ? editor.discard() : editor.evict();
 }
@@ -309,41 +318,6 @@ void SiteMachine::evict(Key key) {
 bool SiteMachine::may_remove_expired(Key key, WallTime expiry) {
   return expiry < to_wall(site_.state.settled_time) && site_.store.open(key).header().empty();
 }
-
-// While all peers are linked, writes pay nothing for this. The metadata still names the keys from before the first suspicion.
-void SiteMachine::track_isolated_writes() {
-  constexpr size_t kSmallestFilter = 1024, kLargestFilter = size_t{32} << 20;
-  std::optional<KeyFilter>& filter = continuity_.isolated_writes;
-  const bool is_new = !std::exchange(has_tracked_, true);
-  if (continuity_.must_purge) return;
-  const auto is_forgotten = [&](const Peer& peer) { return site_.state.standing_of(peer.name).forgotten; };
-  const auto is_lost = [&](const Peer& peer) {
-    return peer.is_silent() || is_forgotten(peer) || (peer.link && peer.link->relinks) ||
-           (filter && peer.state() != PeerState::linked);
-  };
-  if (!site_.options.relinks() || !tracks_writes() || std::ranges::none_of(peers_, is_lost)) return filter.reset();
-  if (filter) return;
-  filter.emplace(std::clamp(site_.options.metadata_limit / 4, kSmallestFilter, kLargestFilter));
-  // The predecessor's filter is lost, and so is the metadata that it kept for a forgotten site.
-  if (is_new && std::ranges::any_of(peers_, is_forgotten)) return filter->add_all();
-  if (has_reached(written_in_ + kRoundsUntilDelivered)) return;
-  uint64_t cursor = 0;
-  do {
-    cursor = site_.store.scan_metadata(cursor, [&](Key key, std::string_view, bool) { filter->add(key); });
-  } while (cursor != 0);
-}
-
-// The evictions must not fill the metadata, or the sites would forget each other again. Clients do not wait for room.
-const KeyFilter* SiteMachine::keys_to_purge() {
-  if (!continuity_.must_purge || stopped_) return nullptr;
-  if (!tracks_writes()) return purged(), nullptr;
-  const bool has_room = site_.store.metadata_bytes() <= site_.options.metadata_limit / 2 || site_.rounds.stalled();
-  if (has_room && !handshake_.syncing()) return &*continuity_.isolated_writes;
-  awaits_purge_ = false;
-  return nullptr;
-}
-
-void SiteMachine::purged() { continuity_.must_purge = awaits_purge_ = false; }
 
 bool SiteMachine::frees_expired(bool memory_is_short) const {
   return site_.state.merge_version >= 2 && (memory_is_short || site_.edits.stall.began != 0);
@@ -392,7 +366,7 @@ std::vector<PeerInfo> SiteMachine::peers() const {
 }
 
 size_t SiteMachine::outbox_bytes() const {
-  size_t bytes = continuity_.isolated_writes ? continuity_.isolated_writes->bytes() : 0;
+  size_t bytes = continuity_.undelivered ? continuity_.undelivered->bytes() : 0;
   for (const Outbox* outbox : site_.edits.outboxes) bytes += outbox->memory();
   for (const Peer& peer : peers_) {
     if (takes_publications(peer)) bytes += peer.link->exchange->publications().bytes();

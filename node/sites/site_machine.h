@@ -65,9 +65,11 @@ class SiteMachine {
   WriteAccess write_access() const;
   // Returns the time that decides whether keys are expired.
   WallTime now() const { return to_wall(site_.state.clock.now(site_.env.wall_now())); }
-  // Returns whether there is a site state. Without one, the next four functions must not be called.
+  // Returns whether there is a site state. Without one, the next five functions must not be called.
   bool tracks_writes() const { return site_.state.exists(); }
   KeyEditor edit(Key key);
+  // Opens the editor for a command that only sets this expiry.
+  KeyEditor edit_expiry(Key key, std::optional<WallTime> expiry);
   // Records an eviction, or the removal of one of keys_to_purge(), which no concurrent write may cancel.
   void evict(Key key);
   // Returns whether no site can extend this expired key any more. Removing it needs no editor.
@@ -111,10 +113,13 @@ class SiteMachine {
   bool receive_on_link(Peer& peer, const Message& message);
   void deliver(const Publications& publications);
   KeyEditor open_editor(Key key);
-  void track_isolated_writes();
+  void track_undelivered_keys();
+  void prepare_purge(const Peer& donor);
   void poll_peer(Peer& peer);
   void poll_start_wait();
   bool syncs_before_serving() const;
+  // Returns whether the dataset has other members, but this primary has never had a site-peer.
+  bool cannot_catch_up() const;
   void announce_readiness();
   void announce_time();
   void poll_rounds();
@@ -134,12 +139,12 @@ class SiteMachine {
   StartWait start_wait_;
   Pruner pruner_{site_};
   Continuity& continuity_ = site_.env.continuity();
-  Round written_in_ = site_.state.round;        // The last write of a client was in this round or earlier.
   bool awaits_purge_ = continuity_.must_purge;  // Data commands do.
   Eviction usual_eviction_ = continuity_.readiness.usual_eviction().value_or(site_.options.eviction);
   Instant readiness_announced_at_;
   bool announcement_requested_ = true, readiness_requested_ = true;
-  bool has_tracked_ = false;
+  bool clients_have_written_ = false;
+  bool started_without_peers_ = false;
   bool stopped_ = false;
 };
 

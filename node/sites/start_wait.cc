@@ -43,8 +43,8 @@ void StartWait::poll(const Finding& finding, Millis timeout, Instant now) {
     advanced_at_.reset();
     return;
   }
-  // A site that has been serving for long is a survivor, which must not stop for a peer that returns.
-  const bool is_survivor = goal_ == Goal::compared || (finding.has_accepted_writes && tried_for_ >= kLateAnswer);
+  // A site that has been serving is a survivor, which must not stop for a peer that returns.
+  const bool is_survivor = goal_ == Goal::compared || finding.has_accepted_writes || tried_for_ >= kLateAnswer;
   if (!finding.unanswered || (!active_ && is_survivor)) goal_ = Goal::none;
   if (finding.advanced && goal_ == Goal::caught_up) advanced_at_ = tried_for_;
   const bool advances = finding.catching_up && advanced_at_ && tried_for_ - *advanced_at_ < timeout;

@@ -24,7 +24,7 @@ enum class Takeover : uint8_t {
 
 class StartWait {
  public:
-  // For so long after its start, a site that accepts writes still waits for a peer that answers late.
+  // For so long after its start, a site whose clients only read still waits for a peer that answers late.
   static constexpr Seconds kLateAnswer{60};
 
   enum class Goal : uint8_t {

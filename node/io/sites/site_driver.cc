@@ -246,7 +246,7 @@ void SiteDriver::promoted() {
 void SiteDriver::demoted() {
   stop();
   detached_ = must_propagate_drop_ = continuity_.must_purge = false;
-  continuity_.isolated_writes.reset();
+  continuity_.undelivered.reset();
 }
 
 void SiteDriver::sync_installed(const Result<>& result) {

@@ -136,7 +136,7 @@ void CellRecorder::clear(std::string_view key) {
 }
 
 void CellRecorder::set_expiry(std::string_view key, std::optional<WallTime> expiry) {
-  dataset_.machine()->edit(name(key)).set_expiry(expiry);
+  dataset_.machine()->edit_expiry(name(key), expiry).set_expiry(expiry);
 }
 
 void CellRecorder::expired(int, std::string_view) { expiring_ = watches_keys(); }

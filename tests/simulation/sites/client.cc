@@ -126,6 +126,16 @@ Command::Command(Primary& primary, Key key)
   primary.begin_transaction();
 }
 
+Command::Command(Primary& primary, Key key, Millis expires_after)
+    : primary_(primary),
+      key_(key),
+      now_(primary.machine->now()),
+      editor_(new KeyEditor(primary.machine->edit_expiry(key, now_ + expires_after))),
+      store_(primary.data.store.open(key)) {
+  primary.begin_transaction();
+  expire(expires_after);
+}
+
 Command::~Command() {
   editor_.reset();
   primary_.end_transaction();

@@ -19,6 +19,8 @@ inline constexpr Key kCounterKey{0, "counter"};
 class Command {
  public:
   Command(Primary& primary, Key key);
+  // EXPIRE, which does nothing else.
+  Command(Primary& primary, Key key, Millis expires_after);
   ~Command();
 
   const StoredValue* visible() const;

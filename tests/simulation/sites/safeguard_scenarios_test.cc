@@ -67,22 +67,63 @@ TEST(SitesScenario, AStartAlsoWaitsForACatchUpThatAPeerRelays) {
   });
 }
 
+TEST(SitesScenario, ARelayedCatchUpEndsOnlyOnceThePeerHasPassedItOn) {
+  play_linked({.sites = 3, .faults = Faults::failovers, .whole_batches = false, .window = 1}, [](Scenario& s) {
+    isolate(s, c);
+    s.configure([](SiteOptions& options) { options.packet_bytes = 1; });
+    s.pass(Seconds(15));
+    for (int key = 0; key < 200; ++key) s.set(c, "value", {0, std::to_string(key)});
+    // Site b gets the backlog much faster than it can pass it on.
+    s.sites[c].options.packet_bytes = 200;
+    s.machine(c).configure(s.sites[c].options);
+    s.sites[a].options.start_timeout = Seconds(10);
+    s.restart(a, s.at(a).replica);
+    s.pass(Seconds(2));
+    s.expect(s.both_are(PeerState::linked));
+    s.heal();
+    s.partition(a, c);
+    s.run_until([&] { return serves(s); });
+    s.expect(s.at(a).data.store.key_count() == 200);
+  });
+}
+
 TEST(SitesScenario, APeerThatAnswersLateStopsAStartedSiteButNotASurvivor) {
-  for (const bool is_survivor : {false, true}) {
-    play_linked(kSlowLinks, [&](Scenario& s) {
-      fall_behind(s);
-      s.restart(a, s.at(a).replica);
-      s.run_until([&] { return serves(s); });
-      increment(s.at(a));
-      s.pass(is_survivor ? StartWait::kLateAnswer : Seconds(3));
-      s.expect(!s.machine(a).readiness().behind);
-      s.heal();
-      s.run_until([&] { return s.at(a).peer(b).state == PeerState::catching_up; });
-      s.turn();
-      if (!is_survivor) return expect_service_only_when_current(s);
-      s.expect(serves(s) && s.machine(a).readiness().behind);
-    });
+  for (const bool has_written : {false, true}) {
+    for (const bool is_old : {false, true}) {
+      play_linked(kSlowLinks, [&](Scenario& s) {
+        fall_behind(s);
+        s.restart(a, s.at(a).replica);
+        s.run_until([&] { return serves(s); });
+        if (has_written) increment(s.at(a));
+        s.pass(is_old ? StartWait::kLateAnswer : Seconds(3));
+        s.expect(!s.machine(a).readiness().behind);
+        s.heal();
+        s.run_until([&] { return s.at(a).peer(b).state == PeerState::catching_up; });
+        s.turn();
+        if (!has_written && !is_old) return expect_service_only_when_current(s);
+        s.run_until([&] {
+          s.expect(serves(s));
+          return !s.machine(a).readiness().behind;
+        });
+        s.expect(s.get(a, kLastKey) == "missing");
+      });
+    }
   }
+}
+
+TEST(SitesScenario, AMemberThatStartsWithoutPeersWaitsAndThenSaysThatItIsBehind) {
+  play_linked({}, [](Scenario& s) {
+    const std::vector<std::string> peers = std::exchange(s.sites[a].options.peers, {});
+    s.restart(a, s.at(a).replica);
+    s.pass(Seconds(1));
+    s.expect(!serves(s));
+    s.run_until([&] { return serves(s); });
+    s.expect(s.machine(a).readiness().behind);
+    s.sites[a].options.peers = peers;
+    s.machine(a).configure(s.sites[a].options);
+    s.settle();
+    s.expect(!s.machine(a).readiness().behind);
+  });
 }
 
 TEST(SitesScenario, AStalledCatchUpEndsTheStartWaitUntilItAdvances) {
@@ -207,6 +248,55 @@ TEST(SitesScenario, CachesRelinkUnattendedAndServeNoKeyThatEitherSideHasInvalida
       s.expect(s.get(b) == "untouched");
     });
   }
+}
+
+constexpr Key kSession{1, "session"}, kShortened{1, "shortened"}, kDeleted{1, "deleted"};
+
+void expire(Scenario& s, int site, Key key, Seconds after) { const Command command(s.at(site), key, after); }
+
+TEST(SitesScenario, ARelinkSparesTheKeysThatTheLoserHasOnlyMergedOrRefreshed) {
+  for (const int count : {2, 3}) {
+    for (const bool fails_over : {false, true}) {
+      play_linked({.sites = count, .cache = true}, [&](Scenario& s) {
+        const int loser = count - 1;
+        make_relinking(s);
+        for (const Key key : {kSession, kShortened, kDeleted}) s.set(a, "old", key);
+        for (const Key key : {kSession, kShortened}) expire(s, a, key, Seconds(9000));
+        s.settle();
+        s.set(a, "active", kSession);
+        s.run_until([&] { return s.get(loser, kSession) == "active"; });
+        isolate(s, loser);
+        expire(s, loser, kShortened, Seconds(5000));
+        Command(s.at(loser), kDeleted).remove();
+        s.turn();
+        fails_over ? s.promote_replica(loser, Takeover::complete) : expire(s, loser, kSession, Seconds(9900));
+        write_for_long(s, {a, loser});
+        s.settle();
+        s.expect(s.outcome.syncs > 0 && s.get(a, kSession) == "active");
+        s.expect(s.get(a, kShortened) == "missing" && s.get(a, kDeleted) == "missing");
+      });
+    }
+  }
+}
+
+TEST(SitesScenario, ARelinkSparesWhatTheWinnerGotWhileAThirdSiteWasForgotten) {
+  play_linked({.sites = 3, .cache = true}, [](Scenario& s) {
+    make_relinking(s);
+    isolate(s, c);
+    s.pass(Seconds(3));
+    s.expect(s.machine(a).forget("c").has_value());
+    s.set(b, "active", kSession);
+    s.set(b, "old", kDeleted);
+    s.advance_to(s.state(a).round + 12);
+    s.partition(a, b);
+    Command(s.at(b), kDeleted).remove();
+    write_for_long(s, {a, b});
+    s.heal();
+    isolate(s, c);
+    s.run_until([&] { return s.both_are(PeerState::linked); });
+    s.settle();
+    s.expect(s.get(a, kSession) == "active" && s.get(a, kDeleted) == "missing");
+  });
 }
 
 TEST(SitesScenario, AFailoverOfTheLosingCacheRevivesNoKey) {

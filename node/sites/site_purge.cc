@@ -1,0 +1,36 @@
+// The part of SiteMachine that decides which keys a cache removes after it has relinked.
+#include <optional>
+
+#include "node/sites/site_machine.h"
+
+namespace holdfast::node::sites {
+
+void SiteMachine::track_undelivered_keys() {
+  std::optional<UndeliveredKeys>& keys = continuity_.undelivered;
+  if (continuity_.must_purge) return;
+  if (!site_.options.relinks() || !tracks_writes()) return keys.reset();
+  if (!keys) keys.emplace(site_.state, site_.options);
+  keys->poll(site_.state, site_.options, site_.store);
+}
+
+void SiteMachine::prepare_purge(const Peer& donor) {
+  track_undelivered_keys();
+  std::optional<UndeliveredKeys>& keys = continuity_.undelivered;
+  continuity_.must_purge = donor.link->relinks && keys;
+  if (!continuity_.must_purge) return keys.reset();
+  keys->take_data_of(donor.name, donor.link->theirs->incarnation, site_.state, site_.store);
+}
+
+// The evictions must not fill the metadata, or the sites would forget each other again. Clients do not wait for room.
+const KeyFilter* SiteMachine::keys_to_purge() {
+  if (!continuity_.must_purge || stopped_) return nullptr;
+  if (!tracks_writes()) return purged(), nullptr;
+  const bool has_room = site_.store.metadata_bytes() <= site_.options.metadata_limit / 2 || site_.rounds.stalled();
+  if (has_room && !handshake_.syncing()) return &continuity_.undelivered->outdated();
+  awaits_purge_ = false;
+  return nullptr;
+}
+
+void SiteMachine::purged() { continuity_.must_purge = awaits_purge_ = false; }
+
+}  // namespace holdfast::node::sites
