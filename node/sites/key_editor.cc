@@ -190,9 +190,10 @@ void KeyEditor::end_cells(Fate fate) {
     if (fate == Fate::removed) {
       for (Put& put : metadata.ended) put.fate = fate;
     }
+    bool has_value = metadata.put && !metadata.put->removes;
     // A put of merge version 1 does not say whether it is a removal.
-    const bool has_value = metadata.put && (metadata.put->stamp == metadata.floor ? store_.value(cell).has_value()
-                                                                                  : !metadata.put->removes);
+    if (has_value && metadata.put->stamp == metadata.floor)
+      has_value = metadata.has_increments() ? metadata.base.has_value() : store_.value(cell).has_value();
     // A cancelled tally does not say why it was cancelled. And the end of an old put may settle on its way, after the peer
     // has learned of the clear from a third site and spared that put.
     const bool needs_own_put =
