@@ -107,6 +107,7 @@ void Primary::note_pruning(Key key, const CellList& had_metadata) {
   if (pruned.empty()) return;
   ++world.outcome.prunings;
   world.has_pruned = true;
+  has_pruned_solo_key_ |= key == kSoloKey;
   world.note("{} prunes {}", label, key.name);
   const Faults faults = world.settings.faults;
   const Writes safe = faults == Faults::network     ? data.writes
@@ -226,10 +227,7 @@ void Primary::end_merge() {
   data.writes |= arrived;
   world.sites[arriving_on_->to].exported |= arrived;
   if (settings.strict && !includes(world.replicated, arrived)) world.fail("an uncommitted write has reached {}", label);
-  if (settings.faults == Faults::network && site == 0 && describe(data.store.find(kSoloKey)) != solo_before_merge_ &&
-      std::ranges::none_of(world.sites, [](const Site& each) { return each.options.never_evicts; })) {
-    world.fail("a key that only one site writes was changed by another");
-  }
+  if (site == 0 && settings.faults == Faults::network) check_solo_key();
   for (const Key key : {kMixedKey, kSoloKey}) note_removals(key);
   if (world.traced()) {
     for (const OwnedKey& key : data.store.changed)
@@ -240,6 +238,13 @@ void Primary::end_merge() {
   if (!world.oracle.is_causal(arrived, data.writes)) world.fail("a write has arrived before one that it had seen");
   if (!accounts_balance(data.store)) world.fail("half of a transaction has reached {}", label);
   if (world.chance(0.1)) check_against_oracle();
+}
+
+// A site that never evicts restores the key, and a peer that missed a pruned removal can let the old type beat the new one.
+void Primary::check_solo_key() {
+  const bool is_restored = std::ranges::any_of(world.sites, [](const Site& each) { return each.options.never_evicts; });
+  if (!is_restored && !has_pruned_solo_key_ && describe(data.store.find(kSoloKey)) != solo_before_merge_)
+    world.fail("a key that only one site writes was changed by another");
 }
 
 // A merge writes when it removes the cells of a losing type.

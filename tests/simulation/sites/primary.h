@@ -141,6 +141,7 @@ class Primary : public SiteEnvironment {
   void purge();
   Writes conveyed_by(const Packet& packet, Connection& connection);
   bool gives_up_order(Connection& connection, std::string_view message);
+  void check_solo_key();
   void note_removals(Key key);
   void note_pruning(Key key, const CellList& had_metadata);
   size_t note_own_write(Key key, Write write);
@@ -160,6 +161,7 @@ class Primary : public SiteEnvironment {
   const Connection* arriving_on_ = nullptr;
   HybridTime clock_before_merge_ = 0;
   std::string solo_before_merge_;
+  bool has_pruned_solo_key_ = false;
 };
 
 }  // namespace holdfast::simulation::sites
