@@ -29,7 +29,7 @@ class SavedSite : public testing::Test {
 
   // These bytes are valid both as a header and as the metadata of a cell.
   static std::string metadata(uint64_t time, size_t base_bytes = 0) {
-    sites::CellMetadata cell{.put = sites::Stamp{time, 1, 1}};
+    sites::CellMetadata cell{.put = sites::Put{{time, 1, 1}}, .floor = {time, 1, 1}};
     if (base_bytes > 0) {
       cell.tally(1, 1).made.count = 1;
       cell.base = std::string(base_bytes, 'x');
