@@ -10,12 +10,13 @@ namespace {
 // With four visits for each write, at most a quarter of the metadata is waiting to be pruned.
 constexpr int64_t kVisitsPerSave = 4, kVisitsPerMs = 20, kMostVisitsByTime = 2000;
 constexpr Millis kShortestScan{500};
+constexpr size_t kBytesPerEntry = 80;
 constexpr size_t kMostKeptDeletions = 10'000, kLimitPerKeptDeletion = 1600;
 
 }  // namespace
 
 // A cache forgets its peer instead.
-bool Pruner::is_urgent(const SiteOptions& options, const SiteStore& store) {
+bool Pruner::may_be_urgent(const SiteOptions& options, const SiteStore& store) {
   return !options.relinks() && store.metadata_bytes() >= options.metadata_limit / 2;
 }
 
@@ -28,6 +29,7 @@ void Pruner::track_stall() {
   if (std::exchange(round_, state.highest_round) != state.highest_round || state.merge_version < 2 ||
       site_.rounds.superseded()) {
     follows_stall_ = is_overdue;
+    urgent_ = urgent_ && is_overdue;
     due_since_.reset();
     stall = {};
     return;
@@ -50,10 +52,9 @@ void Pruner::poll(bool member_is_absent, HybridTime acknowledged) {
   track_stall();
   if (site_.edits.stall.began == 0) return;
   has_work_ |= saves > 0;
-  // A scan that began as an urgent one finishes as one, or the metadata would stay at the threshold.
   const bool is_scanning = scans_keys_ || !candidates_.empty();
-  urgent_ = (urgent_ && is_scanning) || is_urgent(site_.options, site_.store);
-  if (!member_is_absent && !urgent_) return;
+  if (!member_is_absent && !is_scanning && !may_be_urgent(site_.options, site_.store)) return;
+  member_is_absent_ = member_is_absent;
   acknowledged_ = acknowledged;
   candidate_is_sent_ = false;
   credit_ += saves * kVisitsPerSave + std::min(elapsed_ms * kVisitsPerMs, kMostVisitsByTime);
@@ -84,6 +85,11 @@ bool Pruner::begin_scan() {
     has_work_ = true;
   }
   if (!std::exchange(has_work_, false)) return false;
+  // Live data alone can fill half of the limit, and is no reason to risk the keys that a peer is using.
+  const size_t limit = site_.options.metadata_limit;
+  const bool is_worth_it = std::exchange(deferred_, 0) * kBytesPerEntry >= limit / 4;
+  urgent_ = may_be_urgent(site_.options, site_.store) &&
+            (urgent_ || is_worth_it || site_.store.metadata_bytes() >= limit - limit / 16);
   scan_began_at_ = now;
   kept_deletions_ = 0;
   return scans_keys_ = true;
@@ -101,8 +107,7 @@ void Pruner::scan_keys() {
 // A tally must come to zero at its writer first. That writer could otherwise continue it without the cancellation.
 Pruner::Verdict Pruner::judge(const CellMetadata& metadata) const {
   const SiteState& state = site_.state;
-  const Stall& stall = site_.edits.stall;
-  if (metadata.born < (urgent_ ? stall.began : stall.now) || metadata.floor.time != 0 || metadata.has_increments() ||
+  if (metadata.born < site_.edits.stall.began || metadata.floor.time != 0 || metadata.has_increments() ||
       (metadata.put && !metadata.put->removes)) {
     return Verdict::keep;
   }
@@ -118,6 +123,14 @@ Pruner::Verdict Pruner::judge(const CellMetadata& metadata) const {
     prunes = prunes && is_zero && has_time(tally.round) && state.has_received(tally.writer, tally.made.count);
   }
   return prunes ? Verdict::prune : Verdict::keep;
+}
+
+Pruner::Verdict Pruner::decide(const CellMetadata& metadata) {
+  const Verdict verdict = judge(metadata);
+  const bool is_safe = member_is_absent_ && candidate_is_sent_ && metadata.born >= site_.edits.stall.now;
+  if (verdict == Verdict::keep || is_safe || urgent_) return verdict;
+  ++deferred_;
+  return Verdict::keep;
 }
 
 // The deletion of a string also invalidates what the absent site has cached meanwhile, which is worth a fixed amount of memory.
@@ -144,14 +157,11 @@ void Pruner::prune_last_candidate() {
   KeyStore& key = site_.store.open(name);
   const KeyHeader header = load_header(key.header(), horizon);
   candidate_is_sent_ = candidate_is_sent_ || !is_unsent(name, header);
-  if (!candidate_is_sent_ && !urgent_) {
-    has_work_ = true;
-    return drop_last_candidate();
-  }
+  has_work_ |= !candidate_is_sent_;
   CellList pruned, reset;
   cell_cursor_ = key.scan_cell_metadata(cell_cursor_, [&](Cell cell, std::string_view bytes) {
     --credit_;
-    const Verdict verdict = judge(load_metadata(bytes, cell.type, horizon));
+    const Verdict verdict = decide(load_metadata(bytes, cell.type, horizon));
     if (verdict == Verdict::keep) return;
     (verdict == Verdict::prune ? pruned : reset).add(cell);
   });
@@ -161,7 +171,7 @@ void Pruner::prune_last_candidate() {
   }
   bool changed = pruned.size() > 0;
   if (cell_cursor_ == 0 && !key.has_cell_metadata() && !key.type()) {
-    const Verdict verdict = header.clear && header.clear->time != 0 ? Verdict::keep : judge(header.string);
+    const Verdict verdict = header.clear && header.clear->time != 0 ? Verdict::keep : decide(header.string);
     if (verdict == Verdict::reset_tally) reset.add(kStringCell);
     if (verdict == Verdict::prune && !keeps_deletion(header.string)) {
       key.set_header({});

@@ -205,7 +205,7 @@ MUTATIONS = [
     Mutation("restoration-undoes-a-removal", SITES, CELL_MERGE, "if (put.restores() || put.stamp", "if (true || put.stamp"),
     # Survivors prune their metadata, and nothing that they have removed returns.
     Mutation("survivor-never-prunes", SITE_SCENARIOS, PRUNING, "prunes ? Verdict::prune : Verdict::keep", "Verdict::keep"),
-    Mutation("old-removals-are-pruned", SITES, PRUNING, "metadata.born < (urgent_ ? stall.began : stall.now)", "false"),
+    Mutation("old-removals-are-pruned", SITES, PRUNING, "metadata.born < site_.edits.stall.began", "false"),
     Mutation("unsent-removal-is-pruned-silently", SITES, PRUNING, "outbox->lose_removal();", "{}"),
     Mutation("pruned-put-returns", SITES, CELL_MERGE, "input_.state.has_received(put.stamp.writer, put.stamp.time)", "false"),
     Mutation("pruned-increment-returns", SITES, CELL_MERGE, "input_.state.has_received(tally.writer, tally.made.count)", "false"),
@@ -241,7 +241,7 @@ MUTATIONS = [
     Mutation("any-caller-is-the-peer", SITES, "node/sites/pairing.cc", "caller.rank->term == dialed_->rank->term", "true"),
     Mutation("epochs-are-ignored", SITE_SCENARIOS, "node/sites/pairing.cc",
              "std::tie(epoch, term) > std::tie(other.epoch, other.term)", "term > other.term"),
-    Mutation("site-wait-takes-two-rounds", SITES, SITE_MACHINE, "kRoundsUntilDelivered = 3;", "kRoundsUntilDelivered = 2;"),
+    Mutation("site-wait-takes-two-rounds", SITES, SITE_MACHINE, "round + kRoundsUntilDelivered;", "round + 2;"),
     Mutation("handover-ends-the-start-wait", SITE_SCENARIOS, "node/sites/start_wait.cc", " || !previous_wait_has_ended", ""),
     Mutation("pause-ends-the-start-wait", SITE_SCENARIOS, "node/sites/start_wait.cc", "Millis(250)", "Seconds(250)"),
     Mutation("serves-while-catching-up", SITES, "node/sites/peer.cc", "goal == StartWait::Goal::compared && site_", "site_"),

@@ -156,6 +156,24 @@ TEST(SitesScenario, APeerThatIsLinkedButCannotWriteDoesNotStopTheOthers) {
   });
 }
 
+TEST(SitesScenario, ASecondPartitionKeepsARefreshedSessionEvenIfLiveDataFillsHalfOfTheLimit) {
+  play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
+    isolate(s, c);
+    for (int key = 0; key < 100; ++key) s.set(a, "live", {0, std::to_string(key)});
+    s.pass(Seconds(13));
+    const size_t bytes = s.at(a).data.store.metadata_bytes();
+    s.configure([&](SiteOptions& options) { options.metadata_limit = bytes * 3 / 2; });
+    for (const char* field : {"owner", "tea"}) set_field(s, a, field);
+    Command(s.at(a), kCart).expire(Seconds(5));
+    s.pass(Seconds(1));
+    s.partition(a, b);
+    Command(s.at(b), kCart).expire(Seconds(3600));
+    s.pass(Seconds(20));
+    s.settle();
+    s.expect(size_at(s, a, kCart) == 2);
+  });
+}
+
 TEST(SitesScenario, ASiteThatNeverEvictsRestoresWhatAPeerHasEvictedMeanwhile) {
   play_linked({.faults = Faults::network}, [](Scenario& s) {
     s.configure([](SiteOptions& options) { options.never_evicts = true; });

@@ -89,7 +89,7 @@ void Primary::poll() {
     for (const OwnedKey& key : keys_with_metadata(data))
       before.emplace_back(key, data.store.open(key).cells_with_metadata());
   }
-  const bool was_urgent = Pruner::is_urgent(world.sites[site].options, data.store);
+  const bool was_urgent = Pruner::may_be_urgent(world.sites[site].options, data.store);
   machine->poll();
   world.has_pruned_urgently |= was_urgent && !before.empty();
   for (const auto& [key, cells] : before) note_pruning(key, cells);
