@@ -114,7 +114,7 @@ void RunningScript::release_last_reply() {
 }
 
 // As in Redis, maxmemory does not stop a script that has begun to write, but the kernel would. Failing after a removal would
-// lose data, so only the first change checks that the script's reply can fit.
+// lose data, so only the first change checks that the script can return what it has read, or write it back.
 std::optional<std::string> RunningScript::refusal_for_memory(const Request& request) {
   if (auto refused = memory_.refusal(request)) return refused;
   const bool may_return_much = read_bytes_ > resp::MemoryRoom::kStep && !has_changed_data();

@@ -61,6 +61,8 @@ bool UnitMemory::admits_queue(Node& node, const Transaction& transaction, size_t
 bool UnitMemory::reserve(size_t written, size_t largest, size_t needed_now) {
   const size_t copies = copies_of_writes(node_), before = whole_.reserved_;
   whole_.reserved_ = copies == 0 ? 0 : (copies - 1) * written + largest;
+  // The removal has allowed for a replica's input, which takes no memory here. Refusing for it now would lose the data.
+  if (node_.effects().wanted_by(Effects::SinkKind::stream)) whole_.reserved_ -= std::min(written, 2 * moved_);
   if (node_.evictor().guard()->has_room(needed_now + MemoryRoom::kStep, MemoryRoom::Use::work, false)) return true;
   whole_.reserved_ = before;
   return false;
@@ -101,17 +103,24 @@ bool UnitMemory::admits_write(const Request& write) {
   return true;
 }
 
-bool UnitMemory::admits_removal(const Request& write, size_t read_bytes) const {
+bool UnitMemory::admits_removal(const Request& write, size_t read_bytes) {
   if (!limited_ || write.spec().has(command::kDenyOom)) return true;
-  size_t held = std::min<size_t>(read_bytes, node_.script_memory());
+  const size_t read = std::min<size_t>(read_bytes, node_.script_memory());
+  size_t held = read;
   if (write.spec().name == "del" || write.spec().name == "unlink") {
     for (const std::string_view key : write.args.subspan(1)) {
       if (const Entry* entry = node_.keys().find_raw(write.session.db, key))
         held -= std::min(held, entry->memory_bytes());
     }
   }
-  return held <= MemoryRoom::kStep ||
-         node_.evictor().guard()->has_room(held + 2 * MemoryRoom::kStep, MemoryRoom::Use::work, false);
+  // The extra quarter is for the names and keys of the commands that write the data back.
+  const size_t needed = held + copies_of_writes(node_) * (read + read / 4);
+  if (needed > MemoryRoom::kStep &&
+      !node_.evictor().guard()->has_room(needed + 2 * MemoryRoom::kStep, MemoryRoom::Use::work, false)) {
+    return false;
+  }
+  moved_ = read;
+  return true;
 }
 
 void UnitMemory::spare_keys_of(const Request& refused) {

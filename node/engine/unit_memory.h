@@ -35,8 +35,8 @@ class UnitMemory {
   bool admits_transaction(std::span<const OwnedCommand> commands);
   // Returns whether a script's next write fits.
   bool admits_write(const Request& write);
-  // Returns whether a script that has read `read_bytes` could still return them after this command.
-  bool admits_removal(const Request& write, size_t read_bytes) const;
+  // Returns whether a script that has read `read_bytes` could still return them or write them back after this command.
+  bool admits_removal(const Request& write, size_t read_bytes);
 
   // Records that a command's reply or result was refused. Its keys may hold the only copy of that data. If nothing
   // has changed so far, all keys are spared, so that a transaction has no effect at all.
@@ -62,6 +62,7 @@ class UnitMemory {
   const int64_t changes_at_start_;
   size_t written_ = 0, largest_ = 0, reserved_ = 0;
   size_t unasked_ = resp::MemoryRoom::kStep;  // what a script may write before it asks again
+  size_t moved_ = 0;                          // what this script had read at its first removal
   bool spares_all_ = false;
   std::set<std::string, std::less<>> spared_;
 };

@@ -6,6 +6,7 @@ The kernel enforces the limit where the tests can create memory cgroups of versi
 import concurrent.futures
 import contextlib
 import itertools
+import json
 import os
 from collections.abc import Iterator
 
@@ -194,6 +195,25 @@ def test_many_writes_in_one_unit_leave_room_for_the_aof_and_a_replica(space: Wor
         assert (client("DEBUG LOADAOF"), client("DEBUG DIGEST")) == ("OK", digest)
 
 
+MOVE = ("local jobs = redis.call('ZRANGE', 'delayed', 0, ARGV[1] - 1) redis.call('ZREMRANGEBYRANK', 'delayed', 0, #jobs - 1) "
+        "for i = 1, #jobs, 100 do redis.call('RPUSH', 'queue', unpack(jobs, i, i + 99)) end return #jobs")
+
+
+def test_a_script_moves_all_of_its_jobs_or_none(space: Workspace, containers: Containers) -> None:
+    primary = space.node("primary", NODE + "maxmemory 75%\nappendonly yes\nauto-aof-rewrite-percentage 0\n", prefix=containers.prefix)
+    replica = space.node("replica", NODE + f"replicaof 127.0.0.1 {primary.port}\n")
+    with PlainClient(primary.port) as client, PlainClient(replica.port) as reader:
+        poll(lambda: "master_link_status:up" in reader("INFO replication"), 30, "the replica is in sync")
+        for _ in range(100):
+            client("ZADD", "delayed", *itertools.chain.from_iterable((1, text) for text in texts(500, 1000)))
+        assert client("WAIT 1 60000") == 1
+        assert_refused(client("EVAL", MOVE, 0, 12_000))
+        assert [client("ZCARD delayed"), client("LLEN queue")] == [50_000, 0]
+        # One of these is the first that fits, with little to spare.
+        count = next(count for count in range(11_500, 2000, -500) if client("EVAL", MOVE, 0, count) == count)
+        assert [client("ZCARD delayed"), client("LLEN queue")] == [50_000 - count, count]
+
+
 def test_a_large_transaction_keeps_its_databases_and_messages_apart_in_the_aof(space: Workspace) -> None:
     node = space.node("node", NODE + "appendonly yes\n")
     commands = [f"SELECT {i % 3};RPUSH k {text};PUBLISH channel {i}".split(";") for i, text in enumerate(texts(2000, 1000))]
@@ -367,6 +387,22 @@ def test_a_restore_checks_and_replaces_a_large_key(space: Workspace, containers:
         assert client("DATASET RESTORE backup.rdb").startswith("OOM")
         assert client("DEBUG DIGEST") == before
         assert [client("CONFIG SET maxmemory 75%"), client("DATASET RESTORE backup.rdb"), client("KEYS *")] == ["OK", "OK", ["k"]]
+
+
+@pytest.mark.parametrize("shape", ["json", "set"])
+def test_a_restore_without_a_checksum_checks_whole_values(space: Workspace, containers: Containers, shape: str) -> None:
+    node = space.node("node", NODE + "rdbchecksum no\nrdbcompression no\n", prefix=containers.prefix)
+    members = texts(3000, 1000)
+    with PlainClient(node.port) as client:
+        client(*(("SADD", "k", *members) if shape == "set" else ("JSON.SET", "k", "$", json.dumps(members))))
+        assert [client("SAVE"), client("SET later 1")] == ["OK", "OK"]
+        before, backup = client("DEBUG DIGEST"), (node.folder / "dump.rdb").read_bytes()
+        first, *_, last = sorted((member.encode() for member in members), key=backup.index)
+        (node.folder / "backup.rdb").write_bytes(backup)
+        (node.folder / "damaged.rdb").write_bytes(backup.replace(last, first if shape == "set" else b'"' + last[1:]))
+        assert "cannot be loaded, so nothing was restored" in client("DATASET RESTORE damaged.rdb")
+        assert client("DEBUG DIGEST") == before
+        assert [client("DATASET RESTORE backup.rdb"), client("KEYS *")] == ["OK", ["k"]]
 
 
 class Queue:

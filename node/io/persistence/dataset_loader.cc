@@ -16,6 +16,7 @@
 #include "node/engine/memory_guard.h"
 #include "node/engine/site_replay.h"
 #include "node/engine/statistics.h"
+#include "node/formats/primitives/rdb_format.h"
 #include "node/io/persistence/key_delay.h"
 #include "node/persistence/dataset_size.h"
 
@@ -215,6 +216,15 @@ uint64_t max_checked_value_bytes(Node& node) {
   return guard == nullptr ? 0 : guard->budget().hard_limit() / kShareOfLimit;
 }
 
+// A file that was saved with `rdbchecksum no` has zeros in its place.
+bool has_rdb_checksum(FileSystem& fs, const std::string& path, const RdbLoad& load) {
+  if (load.version < rdb::kFirstVersionWithChecksum) return false;
+  std::array<char, sizeof(uint64_t)> stored{};
+  const auto file = fs.open(path, FileSystem::Mode::read);
+  if (!file || !(*file)->read_at(load.bytes - stored.size(), stored)) return false;
+  return std::ranges::any_of(stored, [](char byte) { return byte != 0; });
+}
+
 }  // namespace
 
 Result<RdbLoad> DatasetLoader::check_rdb(const std::string& path, const std::function<bool()>& wanted,
@@ -223,7 +233,9 @@ Result<RdbLoad> DatasetLoader::check_rdb(const std::string& path, const std::fun
   FilteringLoader filtering(size != nullptr ? static_cast<DataLoader&>(*size) : nowhere, filter);
   RdbLoadOptions options;
   options.max_value_bytes = max_checked_value_bytes(*node_);
+  bool dropped = false;
   options.on_dropped = [&](std::string_view key, uint64_t bytes, std::optional<WallTime> expires_at) {
+    dropped = true;
     if (size != nullptr && (!filter || filter(key))) size->add(bytes, expires_at);
   };
   options.databases = node_->keys().database_count();
@@ -235,7 +247,11 @@ Result<RdbLoad> DatasetLoader::check_rdb(const std::string& path, const std::fun
     if (!wanted()) return fail("the load was cancelled");
     return {};
   };
-  return load_rdb_file(fs_, path, filtering, options);
+  auto checked = load_rdb_file(fs_, path, filtering, options);
+  if (!checked || !dropped || has_rdb_checksum(fs_, path, *checked)) return checked;
+  // Nothing vouches for the dropped parts, and a load that fails leaves the node empty. The keys have been counted already.
+  options.max_value_bytes = 0;
+  return load_rdb_file(fs_, path, nowhere, options);
 }
 
 namespace {

@@ -33,7 +33,7 @@ class DatasetLoader {
   // Returns whether a key is to be loaded. A null filter accepts all.
   using KeyFilter = std::function<bool(std::string_view key)>;
   // Returns what a load would find. Fails soon after `wanted` returns false; clients are served meanwhile.
-  // The keys count toward `size`, if it is given. The node's data stays in memory, so large values are never built whole.
+  // The keys count toward `size`, if it is given. Large values are built whole only if the file has no checksum.
   Result<RdbLoad> check_rdb(const std::string& path, const std::function<bool()>& wanted, const KeyFilter& filter = {},
                             DatasetSize* size = nullptr);
   enum class Expired : uint8_t { keep, drop };
