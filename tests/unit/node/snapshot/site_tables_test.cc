@@ -212,8 +212,8 @@ TEST_F(SavedSite, RefusesMalformedFiles) {
             "The site metadata uses database 3, but `databases` is 3: raise it");
   request.header.parts.site_state.pop_back();
   EXPECT_EQ(error_of(save()), "The site state is malformed");
-  request.header.parts.site_state[0] = 2;
-  EXPECT_EQ(error_of(save()), "The site state has format 2, so it needs a newer version of Holdfast");
+  request.header.parts.site_state[0] = 3;
+  EXPECT_EQ(error_of(save()), "The site state has format 3, so it needs a newer version of Holdfast");
 }
 
 TEST_F(SavedSite, WhateverLoadsAfterDamageCanBeSavedAgain) {
