@@ -282,6 +282,12 @@ def test_what_redis_wrote_behind_a_torn_transaction_is_kept(space, transaction):
         assert sorted(client.keys()) == sorted([*expected, b"later"])
 
 
+def activity_bytes(payload: bytes) -> int:
+    """Returns the size of the field with a stream's active times, which only Holdfast writes. The version and checksum follow it."""
+    start = payload.find(b"\xfa\x0fstream-activity")
+    return 0 if start < 0 else len(payload) - 10 - start
+
+
 @pytest.mark.parametrize("writer, reader", PAIRS)
 def test_payloads_of_one_are_restored_by_the_other(space, writer, reader):
     source, target = space.node("source", PLAIN, kind=writer), space.node("target", PLAIN, kind=reader)
@@ -294,7 +300,7 @@ def test_payloads_of_one_are_restored_by_the_other(space, writer, reader):
             taker.restore(key, max(0, giver.execute_command("PEXPIRETIME", key)), giver.dump(key), absttl=True)
         same(state(giver), state(taker))
         for key in giver.keys():
-            one, other = (c.debug_object(key)["serializedlength"] for c in (giver, taker))
+            one, other = (c.debug_object(key)["serializedlength"] - activity_bytes(c.dump(key)) for c in (giver, taker))
             assert abs(one - other) <= max(16, one // 10), key  # the order in a table decides how well it compresses
         giver.execute_command("MIGRATE", "127.0.0.1", target.port, "", 3, 20_000, "KEYS", *giver.keys())
         assert giver.dbsize() == 0

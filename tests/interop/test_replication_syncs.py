@@ -133,17 +133,14 @@ def test_a_replica_that_minds_its_own_limit_evicts(space):
 
 
 @pytest.mark.parametrize("lazy", ["yes", "no"])
-def test_the_old_data_set_is_freed_aside_if_wanted(space, lazy):
+def test_the_old_dataset_is_freed_in_the_background_whatever_the_option_says(space, lazy):
     primary = space.node("primary", PLAIN + "repl-backlog-size 16kb\n")
     fill(primary)
     replica = follow(space, primary, f"replica-lazy-flush {lazy}\n")
     before = replica.info("memory")["lazyfreed_objects"]
     fall_behind(primary, replica)
     poll(lambda: primary.info("stats")["sync_full"] == 2 and in_sync(replica, primary), 20, "in sync again")
-    if lazy == "yes":
-        poll(lambda: replica.info("memory")["lazyfreed_objects"] - before >= 2000, 10, "the old keys are freed")
-    else:
-        assert replica.info("memory")["lazyfreed_objects"] == before
+    poll(lambda: replica.info("memory")["lazyfreed_objects"] - before >= 2000, 10, "the old keys are freed")
 
 
 @pytest.mark.ours

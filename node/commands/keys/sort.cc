@@ -136,7 +136,7 @@ class Elements {
   void add(std::string_view text) { texts_.push_back(keep(text)); }
   // Copies a text to where it stays as long as this object. Returns an empty one once the reply has been refused.
   std::string_view keep(std::string_view text) {
-    if (!reply_->claim(text.size() + sizeof text)) return "";
+    if (!reply_->claim(text.size() + sizeof(std::string))) return "";
     auto* const copy = static_cast<char*>(memory_->allocate(text.size() + 1, 1));
     *std::ranges::copy(text, copy).out = '\0';
     return {copy, text.size()};

@@ -5,6 +5,7 @@
 #include "node/engine/evictor.h"
 #include "node/engine/execution_unit.h"
 #include "node/engine/node.h"
+#include "node/engine/process_control.h"
 #include "node/proxy/stream_record.h"
 #include "node/sites/lists/list_positions.h"
 #include "node/sites/site_machine.h"
