@@ -235,7 +235,8 @@ void Primary::end_merge() {
   }
   if (!settings.whole_batches) return;
   if (world.is_out_of_order || world.has_pruned) return;
-  if (!world.oracle.is_causal(arrived, data.writes)) world.fail("a write has arrived before one that it had seen");
+  if (!world.oracle.is_causal(arrived, data.writes))
+    world.fail("a write has arrived at {} before one that it had seen", label);
   if (!accounts_balance(data.store)) world.fail("half of a transaction has reached {}", label);
   if (world.chance(0.1)) check_against_oracle();
 }

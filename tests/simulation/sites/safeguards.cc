@@ -12,8 +12,9 @@ void Safeguards::started(Primary& primary, bool from_files) {
   set_eviction(world.sites[primary.site].options.eviction);
   started_at_ = world.now();
   owed_.clear();
-  // A disaster can replace a peer's data.
+  // A disaster can replace a peer's data, and a peer's replaced primary can answer in its place.
   if (!from_files || !primary.data.state.exists() || world.settings.faults == Faults::disasters) return;
+  if (!world.others.empty()) return;
   for (int site = 0; site < world.settings.sites; ++site) {
     const Primary* peer = world.sites[site].primary.get();
     if (site != primary.site && peer != nullptr) owed_[site] = {peer->label, peer->data.writes};
