@@ -155,10 +155,10 @@ Result<> Exchange::check(const Packet& packet) const {
 // The wait has a limit, because two site links that have fallen behind can each hold what the other is waiting for.
 bool Exchange::waits_for_earlier_writes(const Packet& packet) {
   if (!packet.routing || packet.routing->after.empty()) return false;
-  if (!site_.mesh.awaits(packet.routing->after)) {
-    out_of_order_since_.reset();
-    return false;
-  }
+  // A site link that stays behind is waited for only once, until it has delivered what was missing last.
+  if (!site_.mesh.awaits(last_missing_)) out_of_order_since_.reset();
+  if (!site_.mesh.awaits(packet.routing->after)) return false;
+  last_missing_ = packet.routing->after;
   if (!out_of_order_since_) out_of_order_since_ = site_.env.now();
   if (site_.env.now() - *out_of_order_since_ < Mesh::kLongestWait) awaited_ = packet.routing->after;
   return !awaited_.empty();

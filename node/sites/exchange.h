@@ -77,6 +77,7 @@ class Exchange {
   Instant received_at_;
   std::optional<Instant> out_of_order_since_;
   std::vector<Written> awaited_;  // by the packet that was not taken
+  std::vector<Written> last_missing_;
   bool peer_mesh_is_steady_ = false;
 };
 
