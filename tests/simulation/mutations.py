@@ -202,13 +202,13 @@ MUTATIONS = [
     Mutation("write-does-not-cancel-an-eviction", SITES, KEY_MERGE, "return written_cells > ended_cells;", "return false;"),
     Mutation("old-values-are-not-restored", SITES, KEY_MERGE, "if (merge.evicts && merge.restores) restore_old_values();", ""),
     Mutation("old-put-outlives-its-removal", SITE_SCENARIOS, KEY_EDITOR, "kRoundsOnTheWay = 3;", "kRoundsOnTheWay = 30;"),
-    Mutation("restoration-undoes-a-removal", SITES, CELL_MERGE, "if (put.restores() || put.stamp", "if (true || put.stamp"),
+    Mutation("restoration-undoes-a-removal", SITE_SCENARIOS, CELL_MERGE, "if (put.restores() || put.stamp", "if (true || put.stamp"),
     # Survivors prune their metadata, and nothing that they have removed returns.
     Mutation("survivor-never-prunes", SITE_SCENARIOS, PRUNING, "prunes ? Verdict::prune : Verdict::keep", "Verdict::keep"),
     Mutation("old-removals-are-pruned", SITES, PRUNING, "metadata.born < site_.edits.stall.began", "false"),
-    Mutation("unsent-removal-is-pruned-silently", SITES, PRUNING, "outbox->lose_removal();", "{}"),
+    Mutation("unsent-removal-is-pruned-silently", SITE_SCENARIOS, PRUNING, "outbox->lose_removal();", "{}"),
     Mutation("pruned-put-returns", SITES, CELL_MERGE, "input_.state.has_received(put.stamp.writer, put.stamp.time)", "false"),
-    Mutation("pruned-increment-returns", SITES, CELL_MERGE, "input_.state.has_received(tally.writer, tally.made.count)", "false"),
+    Mutation("pruned-increment-returns", SITE_SCENARIOS, CELL_MERGE, "input_.state.has_received(tally.writer, tally.made.count)", "false"),
     # Sites relay only around a failed site link, and use version 2 only with each other.
     Mutation("relaying-does-not-resend", SITES, "node/sites/site_upkeep.cc", "peer.link->exchange->resend();", "{}"),
     Mutation("direct-writes-overtake", SITES, SITE_EXCHANGE, "if (waits_for_earlier_writes(packet)) return {false};", ""),

@@ -95,6 +95,42 @@ TEST(SitesScenario, ACancelledEvictionDoesNotUndoALogout) {
   }
 }
 
+TEST(SitesScenario, ACancelledEvictionDoesNotBringBackARemovedField) {
+  play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
+    for (const char* field : {"owner", "tea"}) set_field(s, a, field);
+    s.settle();
+    isolate(s, c);
+    Command(s.at(c), kCart).put({CellType::hash, "tea"}, std::nullopt);
+    Command(s.at(c), kCart).evict();
+    Command(s.at(a), kCart).expire(Seconds(3600));
+    Command(s.at(b), kCart).evict();
+    s.pass(Seconds(1));
+    s.settle();
+    s.expect(size_at(s, a, kCart) == 1);
+  });
+}
+
+TEST(SitesScenario, APeerThatMissesAnUrgentlyPrunedRemovalIsAskedForItsMetadata) {
+  play_linked({.faults = Faults::network, .window = 4}, [](Scenario& s) {
+    s.paths[b][a] = Path::blocked;
+    increment(s.at(a));
+    s.pass(Seconds(3));
+    push_event(s, a, "read");
+    s.run_until([&] { return size_at(s, b, kBuffer) == 1; });
+    s.paths[a][b] = Path::blocked;
+    for (size_t packet = 0; packet < s.settings.window; ++packet) {
+      increment(s.at(a));
+      s.turn();
+    }
+    Command(s.at(a), kBuffer).remove();
+    s.configure([](SiteOptions& options) { options.metadata_limit = 60; });
+    s.pass(Seconds(2));
+    s.expect(s.at(a).data.store.open(kBuffer).header().empty() && s.both_are(PeerState::linked));
+    s.settle();
+    s.expect(size_at(s, b, kBuffer) == 0);
+  });
+}
+
 TEST(SitesScenario, SurvivorsFreeExpiredKeysAndGetAnExtendedOneBack) {
   play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
     for (const char* field : {"owner", "tea"}) set_field(s, a, field);
@@ -257,16 +293,20 @@ TEST(SitesScenario, AWriteWaitsForOneThatItHadSeenOnASlowerSiteLink) {
 
 // The third site learns of the DEL from a later write, and gets the DEL itself only after the deleted field's put has settled.
 TEST(SitesScenario, ADeletionThatIsOvertakenStillRemovesAnOldElement) {
-  for (Round age = kRoundsKept - 3; age <= kRoundsKept; ++age) {
+  for (Round age = kRoundsKept - 4; age <= kRoundsKept; ++age) {
     play_linked({.sites = 3, .faults = Faults::network}, [&](Scenario& s) {
       s.advance_to(s.state(a).round + 6);
       set_field(s, a, "old");
       s.advance_to(s.state(a).round + age);
+      s.paths[c][a] = s.paths[c][b] = Path::blocked;  // This delays the next round until that later write has arrived.
+      s.pass(Millis(300));
       s.paths[a][c] = Path::blocked;
       Command(s.at(a), kCart).remove();
       s.turn();
       set_field(s, b, "new");
-      s.pass(Seconds(2));
+      s.pass(Millis(1300));
+      s.paths[c][a] = s.paths[c][b] = Path::fast;
+      s.pass(Millis(400));
       s.settle();
       s.expect(size_at(s, c, kCart) == 1);
     });
