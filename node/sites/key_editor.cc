@@ -119,6 +119,10 @@ void KeyEditor::write(Cell cell, bool removes) {
   // Only a push creates a list's element, so there is no need to look it up.
   CellMetadata metadata = cell.type == CellType::list ? load(cell) : load_to_change(cell);
   metadata.born = context_.stall.keep(metadata.born);
+  // A peer may still have the element and restore it, if the key was evicted here. Its removal must then be remembered.
+  const bool may_be_restored = header_.eviction && header_.string.born == 0 &&
+                               header_.eviction->time > header_.clear.value_or(Clear()).repetition;
+  if (removes && may_be_restored && metadata.empty()) metadata.born = 0;
   add_put(metadata, removes);
   save(cell, std::move(metadata));
 }

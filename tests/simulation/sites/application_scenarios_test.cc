@@ -110,6 +110,22 @@ TEST(SitesScenario, ACancelledEvictionDoesNotBringBackARemovedField) {
   });
 }
 
+TEST(SitesScenario, ARemovalFromAnEvictedKeyIsNotPruned) {
+  play_linked({.faults = Faults::network}, [](Scenario& s) {
+    for (const char* field : {"owner", "tea"}) set_field(s, a, field);
+    s.settle();
+    s.partition(a, b);
+    Command(s.at(a), kCart).evict();
+    Command(s.at(b), kCart).expire(Seconds(3600));
+    s.pass(Seconds(13));
+    set_field(s, a, "seen");
+    Command(s.at(a), kCart).put({CellType::hash, "tea"}, std::nullopt);
+    s.pass(Seconds(3));
+    s.settle();
+    s.expect(size_at(s, a, kCart) == 2);
+  });
+}
+
 TEST(SitesScenario, APeerThatMissesAnUrgentlyPrunedRemovalIsAskedForItsMetadata) {
   play_linked({.faults = Faults::network, .window = 4}, [](Scenario& s) {
     s.paths[b][a] = Path::blocked;
