@@ -10,14 +10,13 @@ namespace {
 // With four visits for each write, at most a quarter of the metadata is waiting to be pruned.
 constexpr int64_t kVisitsPerSave = 4, kVisitsPerMs = 20, kMostVisitsByTime = 2000;
 constexpr Millis kShortestScan{500};
-constexpr size_t kBytesPerEntry = 80;
 constexpr size_t kMostKeptDeletions = 10'000, kLimitPerKeptDeletion = 1600;
 
 }  // namespace
 
-// A cache forgets its peer instead.
-bool Pruner::may_be_urgent(const SiteOptions& options, const SiteStore& store) {
-  return !options.relinks() && store.metadata_bytes() >= options.metadata_limit / 2;
+// The last quarter of the limit is for the writes during a scan. A cache forgets its peer instead.
+bool Pruner::is_urgent(const SiteOptions& options, const SiteStore& store) {
+  return !options.relinks() && store.metadata_bytes() >= options.metadata_limit / 4 * 3;
 }
 
 void Pruner::track_stall() {
@@ -29,7 +28,6 @@ void Pruner::track_stall() {
   if (std::exchange(round_, state.highest_round) != state.highest_round || state.merge_version < 2 ||
       site_.rounds.superseded()) {
     follows_stall_ = is_overdue;
-    urgent_ = urgent_ && is_overdue;
     due_since_.reset();
     stall = {};
     return;
@@ -51,9 +49,10 @@ void Pruner::poll(bool member_is_absent, HybridTime acknowledged) {
   const auto saves = static_cast<int64_t>(site_.edits.saves - std::exchange(saves_, site_.edits.saves));
   track_stall();
   if (site_.edits.stall.began == 0) return;
-  has_work_ |= saves > 0;
   const bool is_scanning = scans_keys_ || !candidates_.empty();
-  if (!member_is_absent && !is_scanning && !may_be_urgent(site_.options, site_.store)) return;
+  urgent_ = (urgent_ && is_scanning) || is_urgent(site_.options, site_.store);
+  has_work_ |= saves > 0 || urgent_;
+  if (!member_is_absent && !is_scanning && !urgent_) return;
   member_is_absent_ = member_is_absent;
   acknowledged_ = acknowledged;
   candidate_is_sent_ = false;
@@ -85,11 +84,7 @@ bool Pruner::begin_scan() {
     has_work_ = true;
   }
   if (!std::exchange(has_work_, false)) return false;
-  // Live data alone can fill half of the limit, and is no reason to risk the keys that a peer is using.
-  const size_t limit = site_.options.metadata_limit;
-  const bool is_worth_it = std::exchange(deferred_, 0) * kBytesPerEntry >= limit / 4;
-  urgent_ = may_be_urgent(site_.options, site_.store) &&
-            (urgent_ || is_worth_it || site_.store.metadata_bytes() >= limit - limit / 16);
+  urgent_ = is_urgent(site_.options, site_.store);
   scan_began_at_ = now;
   kept_deletions_ = 0;
   return scans_keys_ = true;
@@ -125,12 +120,9 @@ Pruner::Verdict Pruner::judge(const CellMetadata& metadata) const {
   return prunes ? Verdict::prune : Verdict::keep;
 }
 
-Pruner::Verdict Pruner::decide(const CellMetadata& metadata) {
-  const Verdict verdict = judge(metadata);
+Pruner::Verdict Pruner::decide(const CellMetadata& metadata) const {
   const bool is_safe = member_is_absent_ && candidate_is_sent_ && metadata.born >= site_.edits.stall.now;
-  if (verdict == Verdict::keep || is_safe || urgent_) return verdict;
-  ++deferred_;
-  return Verdict::keep;
+  return is_safe || urgent_ ? judge(metadata) : Verdict::keep;
 }
 
 // The deletion of a string also invalidates what the absent site has cached meanwhile, which is worth a fixed amount of memory.

@@ -27,8 +27,8 @@ class Pruner {
   // Begins and ends stalls, and prunes in proportion to the writes and the time since the previous call. All linked
   // peers have merged this site's changes up to `acknowledged`.
   void poll(bool member_is_absent, HybridTime acknowledged);
-  // Returns whether the metadata is so large that the usual conditions may be dropped.
-  static bool may_be_urgent(const SiteOptions& options, const SiteStore& store);
+  // Returns whether the metadata is so large that the usual conditions are dropped until the end of the scan.
+  static bool is_urgent(const SiteOptions& options, const SiteStore& store);
 
  private:
   enum class Verdict : uint8_t { keep, reset_tally, prune };
@@ -41,8 +41,8 @@ class Pruner {
   void drop_last_candidate();
   bool keeps_deletion(const CellMetadata& metadata);
   Verdict judge(const CellMetadata& metadata) const;
-  // Also applies the usual conditions to a part of the last candidate, and counts what they keep.
-  Verdict decide(const CellMetadata& metadata);
+  // Also applies the usual conditions to a part of the last candidate.
+  Verdict decide(const CellMetadata& metadata) const;
 
   SiteContext& site_;
   Round round_ = 0;  // the highest known one
@@ -51,7 +51,6 @@ class Pruner {
   uint64_t closed_links_ = 0;
   bool member_is_absent_ = false;
   bool urgent_ = false;
-  size_t deferred_ = 0;  // the entries that only the usual conditions have kept in this scan
   HybridTime acknowledged_ = 0;
   Instant polled_at_, scan_began_at_;
   uint64_t saves_ = 0;

@@ -25,6 +25,14 @@ size_t size_at(Scenario& s, int site, Key key) {
   return value == nullptr ? 0 : value->cells.size();
 }
 
+// Unlike a turn, this lets only one site send.
+void send_from(Scenario& s, int site) {
+  s.at(site).poll();
+  s.at(site).replicate();
+  s.at(site).poll();
+  s.transmit(false);
+}
+
 // One request to a queue, a rate limiter with a sliding window, one with a fixed window, and a page cache.
 void serve_request(Scenario& s, int site, int number) {
   const std::string name = std::to_string(number), page = "page" + name, hits = "hits" + name;
@@ -108,6 +116,52 @@ TEST(SitesScenario, ACancelledEvictionDoesNotBringBackARemovedField) {
     s.settle();
     s.expect(size_at(s, a, kCart) == 1);
   });
+}
+
+// After its eviction, a site takes a write that has already lost against the evicted one at the other site.
+TEST(SitesScenario, ACancelledEvictionRestoresAFieldThatBothSitesHadWritten) {
+  play_linked({.faults = Faults::network}, [](Scenario& s) {
+    set_field(s, a, "owner");
+    s.settle();
+    s.paths[b][a] = Path::blocked;
+    set_field(s, b, "tea", "green");
+    s.turn();
+    set_field(s, a, "tea", "black");
+    send_from(s, a);
+    Command(s.at(b), kCart).expire(Seconds(3600));
+    Command(s.at(a), kCart).evict();
+    s.heal();
+    s.transmit(false);
+    s.expect(s.get(a, kCart) == "green");
+    s.settle();
+    s.expect(size_at(s, a, kCart) == 2);
+  });
+}
+
+TEST(SitesScenario, ACancelledEvictionDoesNotCountAnIncrementThatWasOverwritten) {
+  for (const Cell cell : {kStringCell, kField}) {
+    play_linked({.faults = Faults::network}, [&](Scenario& s) {
+      const auto put = [&](int site, const std::optional<std::string>& value) {
+        Command command(s.at(site), kKey);
+        command.open(cell.type);
+        command.put(cell, value);
+      };
+      put(a, "0");
+      if (cell == kField) set_field(s, a, "visits", "1", kKey);
+      s.settle();
+      s.paths[a][b] = Path::blocked;
+      Command(s.at(a), kKey).add(cell, {7});
+      s.turn();
+      put(a, cell == kField ? std::nullopt : std::optional("1"));
+      s.run_for(Millis(100));
+      put(b, "40");
+      send_from(s, b);
+      Command(s.at(a), kKey).evict();
+      Command(s.at(b), kKey).expire(Seconds(3600));
+      s.settle();
+      s.expect(s.get(b) != "47");
+    });
+  }
 }
 
 TEST(SitesScenario, ARemovalFromAnEvictedKeyIsNotPruned) {

@@ -30,6 +30,12 @@ bool needs_version_2(Dataset& data) {
          });
 }
 
+bool names_earlier_writes(std::string_view message, const SiteStore& store) {
+  const auto parsed = parse_message(message, store);
+  const Packet* packet = parsed ? std::get_if<Packet>(&*parsed) : nullptr;
+  return packet != nullptr && packet->routing && !packet->routing->after.empty();
+}
+
 // Returns the auxiliary fields of a snapshot.
 std::vector<std::string> saved_state(Dataset& data) {
   StateRecordWriter writer;
@@ -89,7 +95,7 @@ void Primary::poll() {
     for (const OwnedKey& key : keys_with_metadata(data))
       before.emplace_back(key, data.store.open(key).cells_with_metadata());
   }
-  const bool was_urgent = Pruner::may_be_urgent(world.sites[site].options, data.store);
+  const bool was_urgent = Pruner::is_urgent(world.sites[site].options, data.store);
   machine->poll();
   world.has_pruned_urgently |= was_urgent && !before.empty();
   for (const auto& [key, cells] : before) note_pruning(key, cells);
@@ -190,19 +196,19 @@ void Primary::clean_up(int steps) {
 }
 
 // A packet that was sent without relaying may overtake other sites' writes once a site link has failed or fallen behind.
-bool Primary::gives_up_order(Connection& connection, std::string_view message) {
-  const auto parsed = world.sites.size() > 2 ? parse_message(message, data.store) : Message();
-  const Packet* packet = parsed ? std::get_if<Packet>(&*parsed) : nullptr;
-  if (packet == nullptr || !packet->routing || packet->routing->after.empty()) return false;
+bool Primary::gives_up_order(Connection& connection) {
   connection.has_waited_long |= connection.held_since && now() - *connection.held_since >= Mesh::kLongestWait;
   return connection.has_waited_long || machine->relays() || count_peers(PeerState::linked) < world.sites.size() - 1;
 }
 
 bool Primary::receive(Connection& connection, std::string_view message) {
   arriving_on_ = &connection;
-  gives_up_order_ = gives_up_order(connection, message);
+  const bool may_wait = world.sites.size() > 2 && names_earlier_writes(message, data.store);
+  gives_up_order_ = may_wait && gives_up_order(connection);
+  const auto merged = world.outcome.packets;
   const bool taken = machine->receive(connection.id, message);
-  if (taken && !connection.has_waited_long) connection.held_since.reset();
+  // A packet that is skipped does not end the wait, because the slow site link has not delivered what it was waiting for.
+  if (may_wait && world.outcome.packets > merged && !connection.has_waited_long) connection.held_since.reset();
   if (!taken && !connection.held_since) connection.held_since = now();
   end_event();
   if (std::exchange(snapshot_complete_, false)) finish_sync(connection);

@@ -140,7 +140,7 @@ class Primary : public SiteEnvironment {
   void notice_changes();
   void purge();
   Writes conveyed_by(const Packet& packet, Connection& connection);
-  bool gives_up_order(Connection& connection, std::string_view message);
+  bool gives_up_order(Connection& connection);
   void check_solo_key();
   void note_removals(Key key);
   void note_pruning(Key key, const CellList& had_metadata);
