@@ -344,7 +344,8 @@ Result<> SiteMachine::forget(std::string_view name) {
 
 Result<Round> SiteMachine::begin_wait() {
   if (!site_.state.exists()) return fail("this site is not a member of a dataset yet");
-  const Round round = site_.state.round + kRoundsUntilDelivered;
+  // The writes that this site has merged can belong to a later round than its own, and it may not relay them.
+  const Round round = site_.state.highest_round + kRoundsUntilDelivered;
   site_.rounds.advance_to(round);
   return round;
 }

@@ -361,6 +361,25 @@ TEST(SitesScenario, AWriteWaitsForOneThatItHadSeenOnASlowerSiteLink) {
   });
 }
 
+// The waiting site is a round behind the write that it has merged, and does not relay it.
+TEST(SitesScenario, SiteWaitCoversTheWritesThatWereMergedBeforeIt) {
+  play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
+    s.advance_to(s.state(a).round + 6);
+    increment(s.at(a));
+    s.paths[c][a] = Path::blocked;
+    s.pass(Millis(500));
+    s.paths[b][c] = Path::blocked;
+    s.set(b, "merged");
+    s.run_until([&] { return s.get(a) == "merged"; });
+    s.at(a).begin_wait();
+    s.paths[c][a] = Path::fast;
+    s.pass(Seconds(1));
+    s.expect(s.outcome.waits == 0);
+    s.heal();
+    s.run_until([&] { return s.outcome.waits == 1; });
+  });
+}
+
 // The third site learns of the DEL from a later write, and gets the DEL itself only after the deleted field's put has settled.
 TEST(SitesScenario, ADeletionThatIsOvertakenStillRemovesAnOldElement) {
   for (Round age = kRoundsKept - 4; age <= kRoundsKept; ++age) {
