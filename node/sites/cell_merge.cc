@@ -13,17 +13,38 @@ const Tally* find_tally(const CellMetadata& metadata, const Tally& wanted) {
   return at != metadata.tallies.end() && at->id() == wanted.id() ? &*at : nullptr;
 }
 
+bool is_valid(const Stamp& stamp, const MergeInput& input) {
+  return stamp.round > input.state.horizon() && (!input.clear || stamp.time > input.clear->time);
+}
+
+// A put that has settled, or that merge version 1 has replaced, is missing from the metadata without being news.
+bool is_news(const Put& put, const CellMetadata& to, const MergeInput& input) {
+  return is_valid(put.stamp, input) && put.stamp >= to.floor && !to.covers(put);
+}
+
+// Returns whether the put itself is news, and not only its fate.
+bool is_unseen(Put put, const CellMetadata& to, const MergeInput& input) {
+  put.fate = Fate::current;
+  return is_news(put, to, input);
+}
+
+// Such a floor hides the puts that it has replaced, so it is not known whether these were evicted.
+bool has_new_floor(const CellMetadata& ahead, const CellMetadata& behind, const MergeInput& input) {
+  return ahead.floor > behind.floor && is_valid(ahead.floor, input);
+}
+
 // Returns whether `ahead` has a client's write or removal that `behind` does not know. An element's write no longer counts
 // once it is evicted, because its collection must be restored whole, unless `ahead` has restored a later value.
 bool has_other_write(const CellMetadata& ahead, const CellMetadata& behind, const MergeInput& input) {
   const auto is_other_write = [&](const Put& put) {
-    if (put.restores() || put.stamp.round <= input.state.horizon()) return false;
-    if (put.fate != Fate::evicted) return !behind.covers(put);
-    if (put.removes || behind.covers({put.stamp})) return false;
+    if (put.restores() || !is_news(put, behind, input)) return false;
+    if (put.fate != Fate::evicted) return true;
+    if (put.removes || !is_unseen(put, behind, input)) return false;
     const auto is_later = [&](const Put& other) { return !other.implied && other.stamp > put.stamp; };
     return input.type <= CellType::json || (ahead.put && std::ranges::none_of(behind.ended, is_later));
   };
-  return (ahead.put && is_other_write(*ahead.put)) || std::ranges::any_of(ahead.ended, is_other_write);
+  return has_new_floor(ahead, behind, input) || (ahead.put && is_other_write(*ahead.put)) ||
+         std::ranges::any_of(ahead.ended, is_other_write);
 }
 
 class CellMerger {
@@ -36,7 +57,7 @@ class CellMerger {
     const bool is_overtaken =
         theirs_.put && theirs_.put->restores() && (input_.peer_missed_clear || has_other_write(own_, theirs_, input_));
     if (own_.put && own_.put->restores() && has_other_write(theirs_, own_, input_)) end_own_put();
-    if (theirs_.floor > own_.floor && is_valid(theirs_.floor)) {
+    if (has_new_floor(theirs_, own_, input_)) {
       own_.drop_below(theirs_.floor);
       own_.floor = theirs_.floor;
       result_.changed = replaces_old_value_ = true;
@@ -58,12 +79,8 @@ class CellMerger {
   }
 
  private:
-  bool is_valid(const Stamp& stamp) const {
-    return stamp.round > horizon_ && (!input_.clear || stamp.time > input_.clear->time);
-  }
-
   bool take_news(const Put& put) {
-    if (!is_valid(put.stamp) || put.stamp < own_.floor || own_.covers(put)) return false;
+    if (!is_news(put, own_, input_)) return false;
     result_.changed = true;
     replaces_old_value_ |= input_.state.is_recent(put.stamp.round);
     return true;
@@ -136,6 +153,25 @@ bool survives(const CellMetadata& own, const CellMetadata& theirs) {
     const Tally* other = find_tally(theirs, tally);
     return tally.counts() && (other == nullptr || other->cancelled.count < tally.made.count);
   });
+}
+
+bool is_only_evicted(const CellMetadata& own, const CellMetadata& theirs, const MergeInput& input) {
+  if (has_new_floor(theirs, own, input)) return false;
+  const Put* last = nullptr;
+  bool is_evicted = false;
+  for (const Put& put : theirs.ended) {
+    if (!is_news(put, own, input) || (put.restores() && put.fate == Fate::removed)) continue;
+    if (put.removes) {
+      if (put.fate == Fate::removed) return false;
+      is_evicted = true;
+      continue;
+    }
+    // The peer may have overwritten the cell before it evicted the key. An element then gets its old value back, so that
+    // the collection is whole, but an overwritten string must not return.
+    if (input.type <= CellType::json && is_unseen(put, own, input)) return false;
+    if (last == nullptr || put.stamp > last->stamp) last = &put;
+  }
+  return last != nullptr ? last->fate == Fate::evicted : is_evicted;
 }
 
 std::vector<Tally> cancelled_by(const CellMetadata& own, const CellMetadata& theirs) {

@@ -29,6 +29,8 @@ struct MergedCell {
 MergedCell merge_cell_metadata(CellMetadata& own, const CellMetadata& theirs, const MergeInput& input);
 // Returns whether some put or increment in `own` is still in effect after that merge.
 bool survives(const CellMetadata& own, const CellMetadata& theirs);
+// Returns whether an eviction, and no client, has ended the value in `own`.
+bool is_only_evicted(const CellMetadata& own, const CellMetadata& theirs, const MergeInput& input);
 // Returns the increments that count in `own`, and that `theirs` cancels.
 std::vector<Tally> cancelled_by(const CellMetadata& own, const CellMetadata& theirs);
 

@@ -191,8 +191,9 @@ void KeyEditor::apply_clear(const CellChanger& change) {
 
 void KeyEditor::end_cells(Fate fate) {
   apply_clear([&](Cell cell, CellMetadata& metadata) {
-    if (fate == Fate::removed) {
-      for (Put& put : metadata.ended) put.fate = fate;
+    bool had_evicted_increments = false;
+    for (Put& put : metadata.ended) {
+      if (fate == Fate::removed) had_evicted_increments |= std::exchange(put.fate, fate) != fate && put.removes;
     }
     bool has_value = metadata.put && !metadata.put->removes;
     // A put of merge version 1 does not say whether it is a removal.
@@ -203,7 +204,8 @@ void KeyEditor::end_cells(Fate fate) {
     const bool needs_own_put =
         has_value ? metadata.put->stamp.round + kRoundsOnTheWay < context_.state.round : metadata.has_increments();
     if (metadata.put) metadata.end_put(has_value ? fate : Fate::removed);
-    if (needs_own_put) metadata.add_put({.stamp = stamp(), .fate = fate, .removes = true, .implied = true});
+    if (needs_own_put || had_evicted_increments)
+      metadata.add_put({.stamp = stamp(), .fate = fate, .removes = true, .implied = fate == Fate::evicted});
     metadata.cleared = must_travel_with_clear(cell, metadata);
     metadata.cancel_increments();
   });

@@ -140,23 +140,7 @@ bool KeyEditor::merge_into(CellMetadata& metadata, const CellChange& theirs, con
 // Returns the part of a cell's value that the peer's change takes away, if an eviction is the reason.
 std::optional<std::string> KeyEditor::evicted_value(const CellChange& theirs) {
   const CellMetadata own = load(theirs.cell);
-  const Put* last = nullptr;
-  bool is_evicted = false;
-  for (const Put& put : theirs.metadata.ended) {
-    const bool is_known = own.covers(put) || (put.removes && own.put && own.put->stamp == put.stamp);
-    if (is_known || (put.restores() && put.fate == Fate::removed)) continue;
-    if (put.removes) {
-      if (put.fate == Fate::removed) return std::nullopt;
-      is_evicted = true;
-      continue;
-    }
-    // The peer may have overwritten the cell before it evicted the key. An element then gets its old value back, so that
-    // the collection is whole, but an overwritten string must not return.
-    const bool is_unseen = !own.covers({.stamp = put.stamp, .implied = put.implied});
-    if (is_unseen && theirs.cell.type <= CellType::json) return std::nullopt;
-    if (last == nullptr || put.stamp > last->stamp) last = &put;
-  }
-  if (last != nullptr ? last->fate != Fate::evicted : !is_evicted) return std::nullopt;
+  if (!is_only_evicted(own, theirs.metadata, {context_.state, theirs.cell.type, header_.clear})) return std::nullopt;
   const auto base = own.has_increments() ? std::optional<std::string_view>(own.base) : store_.value(theirs.cell);
   return total(base, cancelled_by(own, theirs.metadata));
 }

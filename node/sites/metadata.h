@@ -25,7 +25,7 @@ struct Put {
   Fate fate = Fate::current;
   bool removes = false;  // It leaves the cell without a value.
   // No client has named this cell. Either it is a restoration, which repeats a value whose eviction was cancelled and yields
-  // to every client's write. Or it only shows by its fate whether a clear has evicted or removed the cell.
+  // to every client's write. Or it only shows that the cell was evicted.
   bool implied = false;
 
   bool restores() const { return implied && !removes; }

@@ -1,4 +1,4 @@
-// What applications see when a site evicts or deletes their keys, is away for long, or is upgraded.
+// What applications see when a site deletes their keys, is away for long, or is upgraded.
 #include <gtest/gtest.h>
 
 #include "tests/simulation/sites/scenario.h"
@@ -6,31 +6,12 @@
 namespace holdfast::simulation::sites {
 namespace {
 
-constexpr Key kCart{0, "cart"}, kBuffer{0, "buffer"};
-
-void set_field(Scenario& s, int site, std::string_view field, const std::string& value = "1", Key key = kCart) {
-  Command command(s.at(site), key);
-  command.open(CellType::hash);
-  command.put({CellType::hash, field}, value);
-}
+constexpr Key kBuffer{0, "buffer"};
 
 void push_event(Scenario& s, int site, const std::string& event) {
   Command command(s.at(site), kBuffer);
   command.open(CellType::list);
   command.push(ListEnd::tail, event);
-}
-
-size_t size_at(Scenario& s, int site, Key key) {
-  const StoredValue* value = s.at(site).data.store.find(key);
-  return value == nullptr ? 0 : value->cells.size();
-}
-
-// Unlike a turn, this lets only one site send.
-void send_from(Scenario& s, int site) {
-  s.at(site).poll();
-  s.at(site).replicate();
-  s.at(site).poll();
-  s.transmit(false);
 }
 
 // One request to a queue, a rate limiter with a sliding window, one with a fixed window, and a page cache.
@@ -63,120 +44,6 @@ TEST(SitesScenario, AWorkerThatDrainsABufferReadsEveryEvent) {
     }
     s.settle();
     s.expect(read + size_at(s, a, kBuffer) == 40);
-  });
-}
-
-TEST(SitesScenario, AWriteOrANewExpiryCancelsAnEvictionAndTheKeyIsWhole) {
-  for (const bool settled : {false, true}) {
-    for (const int write : {0, 1, 2}) {
-      play_linked({.sites = 3, .faults = Faults::network}, [&](Scenario& s) {
-        for (const char* field : {"owner", "tea", "seen"}) set_field(s, a, field);
-        settled ? s.settle() : s.pass(Millis(200));
-        isolate(s, a);
-        Command(s.at(b), kCart).evict();
-        if (write == 0) set_field(s, a, "seen", "2");
-        if (write == 1) Command(s.at(a), kCart).expire(Seconds(3600));
-        if (write == 2) Command(s.at(a), kCart).put({CellType::hash, "tea"}, std::nullopt);
-        s.pass(Seconds(20));
-        s.expect(size_at(s, c, kCart) == 0);
-        s.settle();
-        s.expect(size_at(s, c, kCart) == (write == 2 ? 2 : 3));
-      });
-    }
-  }
-}
-
-TEST(SitesScenario, ACancelledEvictionDoesNotUndoALogout) {
-  for (const int deleting : {b, c}) {
-    play_linked({.sites = 3, .faults = Faults::network}, [&](Scenario& s) {
-      set_field(s, a, "user");
-      s.settle();
-      isolate(s, c);
-      s.paths[a][b] = Path::blocked;
-      Command(s.at(a), kCart).expire(Seconds(3600));
-      Command(s.at(b), kCart).evict();
-      s.pass(Seconds(1));
-      Command(s.at(deleting), kCart).remove();
-      s.settle();
-      s.expect(size_at(s, a, kCart) == 0);
-    });
-  }
-}
-
-TEST(SitesScenario, ACancelledEvictionDoesNotBringBackARemovedField) {
-  play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
-    for (const char* field : {"owner", "tea"}) set_field(s, a, field);
-    s.settle();
-    isolate(s, c);
-    Command(s.at(c), kCart).put({CellType::hash, "tea"}, std::nullopt);
-    Command(s.at(c), kCart).evict();
-    Command(s.at(a), kCart).expire(Seconds(3600));
-    Command(s.at(b), kCart).evict();
-    s.pass(Seconds(1));
-    s.settle();
-    s.expect(size_at(s, a, kCart) == 1);
-  });
-}
-
-// After its eviction, a site takes a write that has already lost against the evicted one at the other site.
-TEST(SitesScenario, ACancelledEvictionRestoresAFieldThatBothSitesHadWritten) {
-  play_linked({.faults = Faults::network}, [](Scenario& s) {
-    set_field(s, a, "owner");
-    s.settle();
-    s.paths[b][a] = Path::blocked;
-    set_field(s, b, "tea", "green");
-    s.turn();
-    set_field(s, a, "tea", "black");
-    send_from(s, a);
-    Command(s.at(b), kCart).expire(Seconds(3600));
-    Command(s.at(a), kCart).evict();
-    s.heal();
-    s.transmit(false);
-    s.expect(s.get(a, kCart) == "green");
-    s.settle();
-    s.expect(size_at(s, a, kCart) == 2);
-  });
-}
-
-TEST(SitesScenario, ACancelledEvictionDoesNotCountAnIncrementThatWasOverwritten) {
-  for (const Cell cell : {kStringCell, kField}) {
-    play_linked({.faults = Faults::network}, [&](Scenario& s) {
-      const auto put = [&](int site, const std::optional<std::string>& value) {
-        Command command(s.at(site), kKey);
-        command.open(cell.type);
-        command.put(cell, value);
-      };
-      put(a, "0");
-      if (cell == kField) set_field(s, a, "visits", "1", kKey);
-      s.settle();
-      s.paths[a][b] = Path::blocked;
-      Command(s.at(a), kKey).add(cell, {7});
-      s.turn();
-      put(a, cell == kField ? std::nullopt : std::optional("1"));
-      s.run_for(Millis(100));
-      put(b, "40");
-      send_from(s, b);
-      Command(s.at(a), kKey).evict();
-      Command(s.at(b), kKey).expire(Seconds(3600));
-      s.settle();
-      s.expect(s.get(b) != "47");
-    });
-  }
-}
-
-TEST(SitesScenario, ARemovalFromAnEvictedKeyIsNotPruned) {
-  play_linked({.faults = Faults::network}, [](Scenario& s) {
-    for (const char* field : {"owner", "tea"}) set_field(s, a, field);
-    s.settle();
-    s.partition(a, b);
-    Command(s.at(a), kCart).evict();
-    Command(s.at(b), kCart).expire(Seconds(3600));
-    s.pass(Seconds(13));
-    set_field(s, a, "seen");
-    Command(s.at(a), kCart).put({CellType::hash, "tea"}, std::nullopt);
-    s.pass(Seconds(3));
-    s.settle();
-    s.expect(size_at(s, a, kCart) == 2);
   });
 }
 

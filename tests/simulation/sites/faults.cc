@@ -188,6 +188,7 @@ class RandomHistory : public World {
     const std::vector<Dataset>& backups = sites[site].backups;
     if (backups.empty()) return;
     note("{} is restored from a backup", site_name(site));
+    is_out_of_order |= has_backups_out_of_order;
     const size_t age = random().below(std::min<size_t>(backups.size(), pick({2, 100})));
     restart(site, backups[backups.size() - 1 - age], takeover);
   }

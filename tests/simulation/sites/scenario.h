@@ -9,7 +9,7 @@
 namespace holdfast::simulation::sites {
 
 inline constexpr int a = 0, b = 1, c = 2;
-inline constexpr Key kKey{0, "key"};
+inline constexpr Key kKey{0, "key"}, kCart{0, "cart"};
 inline constexpr Cell kField{CellType::hash, "user"};
 
 class Scenario : public World {
@@ -47,6 +47,17 @@ class Scenario : public World {
         ->second;
   }
 };
+
+inline void set_field(Scenario& s, int site, std::string_view field, const std::string& value = "1", Key key = kCart) {
+  Command command(s.at(site), key);
+  command.open(CellType::hash);
+  command.put({CellType::hash, field}, value);
+}
+
+inline size_t size_at(Scenario& s, int site, Key key) {
+  const StoredValue* value = s.at(site).data.store.find(key);
+  return value == nullptr ? 0 : value->cells.size();
+}
 
 inline void isolate(Scenario& s, int site) {
   for (int peer = 0; peer < s.settings.sites; ++peer) s.partition(site, peer);

@@ -253,6 +253,7 @@ void World::check_settled() {
     return values;
   };
   first.check_against_oracle();
+  has_backups_out_of_order |= has_pruned || is_out_of_order;
   has_pruned = is_out_of_order = false;
   if (settings.faults == Faults::network && !has_pruned_urgently) {
     const auto whole = oracle.check_restorations(first.data.store, first.data.writes, latest);
