@@ -20,15 +20,18 @@ bool is_followed_by_writes(const EndList& ends, const TermEnd& first) {
   return false;
 }
 
-// A primary can be replaced before its own term is committed. Its successor then continues the term before that.
-bool may_repeat_lost_term(const EndList& repeating, const EndList& original) {
-  return std::ranges::any_of(original, [&](const TermEnd& lost) {
-    const auto replaces_it = [&](const TermEnd& end) {
-      return end.term == lost.term && end.repeats_writes && !std::ranges::binary_search(original, end);
-    };
-    return !std::ranges::binary_search(repeating, lost) && std::ranges::any_of(repeating, replaces_it) &&
-           is_followed_by_writes(original, lost);
-  });
+// Returns whether one dataset may have repeated writes whose originals are in the other.
+bool may_repeat(const EndList& repeating, const EndList& original) {
+  const auto conflict = [&](const TermEnd& repeat, const TermEnd& lost) {
+    if (repeat.term != lost.term || !repeat.repeats_writes) return false;
+    const bool has_lost = std::ranges::binary_search(repeating, lost);
+    const bool has_repeat = std::ranges::binary_search(original, repeat);
+    if (lost.has_writes) return !has_lost || !has_repeat;
+    // A primary can be replaced before its own term is committed, so the writes of later terms may be repeated too,
+    // unless a dataset has merged both ends without a conflict.
+    return !has_lost && !has_repeat && is_followed_by_writes(original, lost);
+  };
+  return std::ranges::find_first_of(repeating, original, conflict) != repeating.end();
 }
 
 }  // namespace
@@ -51,14 +54,7 @@ void TermEnds::drop_settled(Round horizon) {
 }
 
 bool TermEnds::conflict_with(const TermEnds& others) const {
-  const auto conflict = [&](const TermEnd& one, const TermEnd& other) {
-    if (one.term != other.term) return false;
-    const bool both_have_both =
-        std::ranges::binary_search(ends_, other) && std::ranges::binary_search(others.ends_, one);
-    return !both_have_both && ((one.repeats_writes && other.has_writes) || (other.repeats_writes && one.has_writes));
-  };
-  return std::ranges::find_first_of(ends_, others.ends_, conflict) != ends_.end() ||
-         may_repeat_lost_term(ends_, others.ends_) || may_repeat_lost_term(others.ends_, ends_);
+  return may_repeat(ends_, others.ends_) || may_repeat(others.ends_, ends_);
 }
 
 void TermEnds::put(std::string& to) const {
