@@ -9,6 +9,7 @@
 #include <unordered_set>
 
 #include "common/base/assert.h"
+#include "common/base/double_format.h"
 #include "common/base/text.h"
 #include "common/memory/allocation.h"
 #include "node/collections/distinct_texts.h"
@@ -327,12 +328,23 @@ void ZsetObject::Cursor::small_previous() {
   }
 }
 
-uint64_t ZsetObject::scan(uint64_t cursor, const std::function<void(std::string_view, double)>& visit) const {
-  if (large() == nullptr) {
-    for_each(visit);
-    return 0;
+uint64_t ZsetObject::scan(uint64_t cursor, const std::function<void(std::string_view, std::string_view)>& visit) const {
+  // All versions of Redis and Valkey write 17 digits here, except that they return a packed score as it is stored.
+  const auto visit_score = [&](std::string_view member, double score) {
+    char text[kDoubleChars];
+    visit(member, {text, write_double(text, score, DoubleFormat::seventeen_digits)});
+  };
+  if (large() != nullptr)
+    return large()->dict.scan(cursor, [&](Entry& entry) { visit_score(entry.key(), score_of(entry)); });
+  if (const Listpack* pack = packed(); pack != nullptr && !hides_form()) {
+    Listpack::Scratch member, score;
+    for (auto at = pack->first(); at != Listpack::kEnd; at = pack->next(pack->next(at))) {
+      visit(pack->get(at).view(member), pack->get(pack->next(at)).view(score));
+    }
+  } else {
+    for_each(visit_score);
   }
-  return large()->dict.scan(cursor, [&](Entry& entry) { visit(entry.key(), score_of(entry)); });
+  return 0;
 }
 
 void ZsetObject::prefetch(std::span<const std::string_view> members, size_t step) const {

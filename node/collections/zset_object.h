@@ -80,9 +80,9 @@ class ZsetObject final : public Object {
     return large()->tree.prefetch(trail.score, trail.at, step);
   }
 
-  // As in Redis, whether a score keeps the sign of -0 depends on the set's form and history. The nodes of sites must agree
-  // on every score, so they make all sets of the process return 0 instead, without having to rewrite existing ones.
-  static void hide_negative_zero(bool hidden) { hides_negative_zero_.store(hidden, std::memory_order_relaxed); }
+  // As in Redis, a set's form shows in its scores: in the sign of -0, and in the digits that scan() returns. The nodes of
+  // sites must agree on every score, so they hide the form of all sets of the process, without rewriting existing ones.
+  static void hide_form(bool hidden) { hides_form_.store(hidden, std::memory_order_relaxed); }
 
   // A command that names many members passes the same `search` to all its calls.
   std::optional<double> score(std::string_view member, ListpackSearch* search = nullptr) const;
@@ -150,9 +150,9 @@ class ZsetObject final : public Object {
   // Returns a random element, each with the same probability. The set must not be empty.
   Cursor random(RandomSource& source) const { return at(source.below(size())); }
 
-  // Visits some elements and returns the next cursor, 0 after the last. The small forms visit all at once. Guarantees
-  // the same as Dict::scan.
-  uint64_t scan(uint64_t cursor, const std::function<void(std::string_view, double)>& visit) const;
+  // Visits some members with the text of their scores, and returns the next cursor, 0 after the last. The small forms
+  // visit all at once. Guarantees the same as Dict::scan.
+  uint64_t scan(uint64_t cursor, const std::function<void(std::string_view, std::string_view)>& visit) const;
 
   // --- Saving and loading ---
   // Return null in the other forms.
@@ -182,9 +182,8 @@ class ZsetObject final : public Object {
     explicit StoredScore(double score);
     Value value() const { return Value::borrowed_bytes({bytes, size}, false); }
   };
-  static double shown(double stored) {
-    return stored == 0 && hides_negative_zero_.load(std::memory_order_relaxed) ? 0 : stored;
-  }
+  static bool hides_form() { return hides_form_.load(std::memory_order_relaxed); }
+  static double shown(double stored) { return stored == 0 && hides_form() ? 0 : stored; }
   static double score_at(const Listpack& pack, Listpack::Position member);
   static double score_at(const FlatTable& members, size_t index) {
     return shown(std::bit_cast<double>(members.word(index)));
@@ -203,7 +202,7 @@ class ZsetObject final : public Object {
   void leave_packed(size_t elements, const EncodingLimits& limits);
   std::unique_ptr<Large> to_large() const;
 
-  static inline std::atomic<bool> hides_negative_zero_ = false;  // The threads that load files read it too.
+  static inline std::atomic<bool> hides_form_ = false;  // The threads that load files read it too.
   Form form_;
 };
 

@@ -3,7 +3,6 @@
 #include <cmath>
 #include <vector>
 
-#include "common/base/double_format.h"
 #include "common/base/text.h"
 #include "common/command/command_replies.h"
 #include "node/commands/support/arguments.h"
@@ -243,24 +242,8 @@ void zscan(Call& call) {
   if (found.wrong) return;
   if (found.object == nullptr) return reply_empty_scan(call);
   if (!parse_scan_options(call, 3, ScanOf::sorted_set, options)) return;
-  // Scores as they are stored: a packed integer has all its digits. At a site, the text must not depend on the form.
-  if (const Listpack* pack = found.object->packed(); pack != nullptr && !call.node.site().has_state) {
-    return reply_scan(call, options, true, [pack](uint64_t, const VisitElement& visit) {
-      Listpack::Scratch name, number;
-      for (auto at = pack->first(); at != Listpack::kEnd; at = pack->next(at)) {
-        const std::string_view member = pack->get(at).view(name);
-        visit(member, pack->get(at = pack->next(at)).view(number));
-      }
-      return uint64_t{0};
-    });
-  }
-  reply_scan(call, options, true, [&](uint64_t cursor, const VisitElement& visit) {
-    return found.object->scan(cursor, [&](std::string_view member, double score) {
-      char text[kDoubleChars];
-      // All versions of Redis and Valkey write 17 digits here.
-      visit(member, {text, write_double(text, score, DoubleFormat::seventeen_digits)});
-    });
-  });
+  reply_scan(call, options, true,
+             [&](uint64_t cursor, const VisitElement& visit) { return found.object->scan(cursor, visit); });
 }
 
 using namespace command;  // flags

@@ -61,7 +61,7 @@ SiteDataset::SiteDataset(Node& node) : node_(node) { node_.site().data = this; }
 SiteDataset::~SiteDataset() {
   if (parts_ != nullptr) parts_->positions.set_active(false);
   node_.keys().set_expiry_guard(nullptr);
-  if (std::exchange(node_.site().has_state, false)) ZsetObject::hide_negative_zero(false);
+  if (std::exchange(node_.site().has_state, false)) ZsetObject::hide_form(false);
   node_.site().data = nullptr;
 }
 
@@ -151,7 +151,7 @@ void SiteDataset::state_changed() {
   const bool exists = state_.exists();
   if (std::exchange(node_.site().has_state, exists) == exists) return;
   node_.keys().set_expiry_guard(exists ? this : nullptr);
-  ZsetObject::hide_negative_zero(exists);
+  ZsetObject::hide_form(exists);
   positions().set_active(exists);
 }
 

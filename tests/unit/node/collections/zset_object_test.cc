@@ -182,8 +182,8 @@ TEST_P(ZsetObjectForms, ScanMeetsEveryElement) {
   std::set<std::string> met;
   uint64_t cursor = 0;
   do {
-    cursor = set.scan(cursor, [&](std::string_view member, double score) {
-      EXPECT_EQ("member" + std::to_string(static_cast<int>(score)), member);
+    cursor = set.scan(cursor, [&](std::string_view member, std::string_view score) {
+      EXPECT_EQ("member" + std::string(score), member);
       met.emplace(member);
     });
   } while (cursor != 0);
@@ -245,6 +245,29 @@ TEST(ZsetObject, KeepsAnyScoreExactly) {
       EXPECT_EQ(std::signbit(set.first().score()), negative);
     }
   }
+}
+
+TEST(ZsetObject, ScoresShowTheFormUnlessItIsHidden) {
+  const auto scores_with = [](const EncodingLimits& limits) {
+    ZsetObject set;
+    set.set("a", -0.0, limits);
+    set.set("b", 1e18, limits);
+    std::set<std::string> scores;
+    uint64_t cursor = 0;
+    do {
+      cursor = set.scan(cursor, [&](std::string_view, std::string_view score) { scores.emplace(score); });
+    } while (cursor != 0);
+    return scores;
+  };
+  using Texts = std::set<std::string>;
+  const EncodingLimits packed, flat{.zset_value_bytes = 0}, large{.zset_entries = 0};
+  EXPECT_EQ(scores_with(packed), (Texts{"0", "1000000000000000000"}));
+  EXPECT_EQ(scores_with(large), (Texts{"-0", "1e+18"}));
+  ZsetObject::hide_form(true);
+  for (const EncodingLimits& limits : {packed, flat, large}) {
+    EXPECT_EQ(scores_with(limits), (Texts{"0", "1e+18"}));
+  }
+  ZsetObject::hide_form(false);
 }
 
 TEST(ZsetObject, CountsItsMemory) {
