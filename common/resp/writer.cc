@@ -15,14 +15,18 @@ constexpr size_t kPartBytes = 400;         // what a gathered string takes as a 
 constexpr size_t kSpareBytes = 64 * 1024;  // of a large buffer, so that short appends never make it copy itself
 constexpr size_t kShortReply = 256;        // An error in its place would save nothing.
 
+// Returns what a request that has taken `total` may take before it asks again. A small one must not need a whole step.
+size_t step_after(size_t total) { return std::min(total, MemoryRoom::kStep); }
+
 }  // namespace
 
 // --- The limit on memory.
 
 // A hash table that grows takes a share of its size at once.
-bool Writer::has_room(size_t bytes, MemoryRoom::Use use) {
+bool Writer::has_room(size_t bytes, size_t total, MemoryRoom::Use use) {
   const size_t later = claimed_ / 4 + (parts_ == nullptr ? 0 : parts_->size() * kPartBytes);
-  return room_->has_room(bytes + later + MemoryRoom::kStep, use, was_short_);
+  const bool is_small = total + later <= MemoryRoom::kUnasked;
+  return room_->has_room(bytes + later + step_after(total), is_small ? MemoryRoom::Use::small : use, was_short_);
 }
 
 bool Writer::reserve_more(size_t bytes) {
@@ -41,23 +45,24 @@ bool Writer::reserve_more(size_t bytes) {
     overdraft_ += bytes;
     return true;
   }
-  if (moves && has_room(end, MemoryRoom::Use::reply)) {
+  if (moves && has_room(end, end, MemoryRoom::Use::reply)) {
     out_->reserve(capacity);
-  } else if (is_short || has_room(bytes, MemoryRoom::Use::reply)) {
+  } else if (is_short || has_room(bytes, end, MemoryRoom::Use::reply)) {
     if (moves) memory::reserve_in_place_of(*out_, capacity);
   } else {
     was_short_ |= bytes <= MemoryRoom::kStep;
     return refuse();
   }
   // The buffer must not reach its capacity without asking, because it would then be resident twice.
-  if (!is_short) granted_ = std::min(end + MemoryRoom::kStep, out_->capacity() - kSpareBytes);
+  if (!is_short) granted_ = std::min(end + step_after(end), out_->capacity() - kSpareBytes);
   return true;
 }
 
 bool Writer::claim_more(size_t bytes) {
   if (refused_) return false;
-  if (is_limited() && !has_room(bytes, MemoryRoom::Use::work)) return refuse();
-  claimable_ = bytes + MemoryRoom::kStep;
+  const size_t total = std::max(claimed_ + bytes, MemoryRoom::kUnaskedInCrowd);
+  if (is_limited() && !has_room(bytes, total, MemoryRoom::Use::work)) return refuse();
+  claimable_ = bytes + step_after(total);
   return true;
 }
 
@@ -83,11 +88,16 @@ void Writer::take_back(size_t mark) {
 // What the commands of a transaction or script take adds up, unless they have left little in the buffer.
 void Writer::end_reply(bool more_follow) {
   claimed_ = overdraft_ = 0;
-  if (more_follow && (out_->size() >= MemoryRoom::kStep || (parts_ != nullptr && !parts_->empty()))) return;
+  if (more_follow && (out_->size() >= MemoryRoom::kStep || (parts_ != nullptr && !parts_->empty()))) {
+    // The next command may take the room that this one was granted.
+    const size_t before_moving = std::max(out_->capacity(), 2 * kSpareBytes) - kSpareBytes;
+    granted_ = std::min({granted_, out_->size() + MemoryRoom::kStep, before_moving});
+    return;
+  }
   granted_ = room_ == nullptr ? MemoryRoom::kUnasked : MemoryRoom::kUnaskedInCrowd;
   was_short_ = looked_at_crowd_ = false;
   if (more_follow) return;
-  claimable_ = kUnaskedClaims;
+  claimable_ = MemoryRoom::kUnaskedInCrowd;
   counting_ = false;
 }
 

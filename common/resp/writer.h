@@ -110,8 +110,6 @@ class Writer {
   void end_deferred_map(size_t mark, size_t pairs);
 
  private:
-  static constexpr size_t kUnaskedClaims = MemoryRoom::kUnasked / 2;
-
   // Writes `type`, the number and CR LF, which take at most kBulkOverhead - 2 bytes. Returns their end.
   static char* put_line(char* to, char type, uint64_t number) {
     *to++ = type;
@@ -155,7 +153,7 @@ class Writer {
   void add_part(LongPart part);
   void insert_header(size_t mark, char type, uint64_t count);
   bool is_limited() const { return room_ != nullptr && *replying_; }
-  bool has_room(size_t bytes, MemoryRoom::Use use);
+  bool has_room(size_t bytes, size_t total, MemoryRoom::Use use);
   bool reserve_more(size_t bytes);
   bool claim_more(size_t bytes);
   bool refuse();
@@ -166,7 +164,7 @@ class Writer {
   bool truncates_ = false;
   LongParts* parts_ = nullptr;             // null: long strings are copied
   size_t granted_ = MemoryRoom::kUnasked;  // The buffer may grow to this size without asking.
-  size_t claimable_ = kUnaskedClaims;
+  size_t claimable_ = MemoryRoom::kUnaskedInCrowd;
   size_t claimed_ = 0;    // by the current command
   size_t overdraft_ = 0;  // what the current reply has written beyond `granted_`
   bool refused_ = false;

@@ -123,8 +123,7 @@ bool ExecutionUnit::run(const Request& request, const std::string_view* woken_by
   awaits_room_ = repeatable && evictor.guard() != nullptr && evictor.guard()->holds_for_room(call.session);
   if (awaits_room_) return false;
   call.error_counted = call.ran_script = false;
-  if (evictor.guard() != nullptr && evictor.guard()->unit != nullptr)
-    evictor.guard()->unit->spare_keys_of(call.request);
+  if (evictor.guard() != nullptr && evictor.guard()->unit != nullptr) evictor.guard()->unit->stop_writes();
   if (changed_) {
     call.reply.error(
         fmt::format("ERR This command was executed, but its reply was dropped, because it would come too close to {}.",

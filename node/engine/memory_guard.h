@@ -17,6 +17,8 @@ class MemoryGuard : public resp::MemoryRoom {
   MemoryBudget& budget() { return budget_; }
   // Returns whether the executor has used up the budget's allowance. This is cheap enough for every request.
   bool measurement_due() const { return *allocated_ > measure_after_; }
+  // Returns whether `bytes` more certainly fit the limit for reads. This is cheap, because it rarely measures.
+  virtual bool has_ample_room(uint64_t bytes) = 0;
   // Updates the budget. It neither changes the dataset nor touches a client.
   virtual void measure() = 0;
   // Returns whether the client's request must wait for memory. The session is then resumed later.

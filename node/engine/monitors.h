@@ -24,6 +24,7 @@ class Monitors {
 
  private:
   void send(Call& call);
+  void drop_those_without_room(Call& call);
 
   std::vector<server::Session*> sessions_;
 };

@@ -32,6 +32,7 @@
 #include "node/engine/read_escort.h"
 #include "node/engine/read_only_links.h"
 #include "node/engine/redirections.h"
+#include "node/engine/rehearsal.h"
 #include "node/engine/replay_errors.h"
 #include "node/engine/settings_control.h"
 #include "node/engine/site_control.h"
@@ -137,6 +138,7 @@ static MemoryBudget::Growth growth_of(const Request& request, const MemoryBudget
 [[gnu::noinline]] static bool queue_command(Node& node, Transaction& transaction, const Request& request) {
   const size_t before = transaction.queued_bytes();
   if (transaction.refused() && before >= resp::MemoryRoom::kStep) return true;
+  if ((transaction.flags() & command::kWrite) != 0 && may_need_much(request)) transaction.require_rehearsal();
   transaction.queue(request.args, request.flags);
   return request.origin != Origin::client || UnitMemory::admits_queue(node, transaction, before);
 }

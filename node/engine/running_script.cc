@@ -119,7 +119,7 @@ std::optional<std::string> RunningScript::refusal_for_memory(const Request& requ
   if (auto refused = memory_.refusal(request)) return refused;
   const bool may_return_much = read_bytes_ > resp::MemoryRoom::kStep && !has_changed_data();
   if ((!may_return_much || memory_.admits_removal(request, read_bytes_)) && memory_.admits_write(request)) return {};
-  memory_.spare_keys_of(request);
+  memory_.stop_writes();
   return call_.node.evictor().request_refusal();
 }
 

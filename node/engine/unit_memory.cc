@@ -40,8 +40,7 @@ UnitMemory::UnitMemory(Node& node, Origin origin, bool may_write)
     : node_(node),
       limited_(origin == Origin::client && node.evictor().guard() != nullptr),
       whole_(running_unit(node, limited_) == nullptr ? *this : *running_unit(node, limited_)),
-      may_write_(may_write),
-      changes_at_start_(node.keys().changes()) {
+      may_write_(may_write) {
   if (limited_) node.evictor().guard()->unit = &whole_;
 }
 
@@ -71,7 +70,6 @@ bool UnitMemory::reserve(size_t written, size_t largest, size_t needed_now) {
 bool UnitMemory::admits_transaction(std::span<const OwnedCommand> commands) {
   constexpr size_t kMostWordsOfSet = 6;
   if (!limited_ || !may_write_) return true;
-  size_t stored = 0;
   std::vector<std::string_view> words;
   for (const OwnedCommand& queued : commands) {
     queued.views(words);
@@ -81,9 +79,10 @@ bool UnitMemory::admits_transaction(std::span<const OwnedCommand> commands) {
     written_ += cost.propagated;
     largest_ = std::max(largest_, cost.propagated);
     // A single string is about as large as its queued command, and takes over the memory that the previous one has freed.
-    if (command->spec->group != "string" || words.size() > kMostWordsOfSet) stored += cost.stored;
+    if (command->spec->group != "string" || words.size() > kMostWordsOfSet) stored_ += cost.stored;
   }
-  return reserve(written_, largest_, stored + (node_.effects().wanted() ? written_ : 0));
+  if (node_.effects().wanted()) stored_ += written_;
+  return reserve(written_, largest_, stored_);
 }
 
 bool UnitMemory::admits_write(const Request& write) {
@@ -123,22 +122,8 @@ bool UnitMemory::admits_removal(const Request& write, size_t read_bytes) {
   return true;
 }
 
-void UnitMemory::spare_keys_of(const Request& refused) {
-  const command::KeyPositions keys = refused.key_positions();
-  // A script or SORT may read keys that it does not name.
-  if (node_.keys().changes() == whole_.changes_at_start_ || keys.empty() ||
-      refused.spec().has(command::kRunsScript | command::kRunsFunction) || refused.spec().name.starts_with("sort")) {
-    whole_.spares_all_ = true;
-  }
-  for (const int at : keys) whole_.spared_.emplace(refused.args[static_cast<size_t>(at)]);
-}
-
 std::optional<std::string> UnitMemory::refusal_to_change(const Request& request) const {
   if (!request.spec().has(command::kWrite)) return std::nullopt;
-  const command::KeyPositions keys = request.key_positions();
-  bool is_spared = whole_.spares_all_ || keys.empty();
-  for (const int at : keys) is_spared |= whole_.spared_.contains(request.args[static_cast<size_t>(at)]);
-  if (!is_spared) return std::nullopt;
   return fmt::format(
       "OOM this command was skipped, because an earlier one would have come too close to {}. This "
       "command changed nothing.",

@@ -6,12 +6,9 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
-#include <string_view>
 
 #include "common/resp/memory_room.h"
 #include "node/engine/request.h"
@@ -38,11 +35,10 @@ class UnitMemory {
   // Returns whether a script that has read `read_bytes` could still return them or write them back after this command.
   bool admits_removal(const Request& write, size_t read_bytes);
 
-  // Records that a command's reply or result was refused. Its keys may hold the only copy of that data. If nothing
-  // has changed so far, all keys are spared, so that a transaction has no effect at all.
-  void spare_keys_of(const Request& refused);
-  bool has_refused() const { return whole_.spares_all_ || !whole_.spared_.empty(); }
-  // Returns an error if the command could change such a key.
+  // Records that a command's reply or result was refused. A later write could remove the only copy of that data.
+  void stop_writes() { whole_.stopped_ = true; }
+  bool has_refused() const { return whole_.stopped_; }
+  // Returns an error for such a later write.
   std::optional<std::string> refusal(const Request& request) const {
     return has_refused() ? refusal_to_change(request) : std::nullopt;
   }
@@ -50,6 +46,8 @@ class UnitMemory {
   bool may_write() const { return may_write_; }
   // Returns the memory that the writes will still need when the unit closes.
   size_t reserved_bytes() const { return reserved_; }
+  // Returns what the writes of an admitted transaction take while it runs.
+  size_t stored_bytes() const { return stored_; }
 
  private:
   std::optional<std::string> refusal_to_change(const Request& request) const;
@@ -59,12 +57,11 @@ class UnitMemory {
   const bool limited_;
   UnitMemory& whole_;  // the outermost one, which has the state below
   const bool may_write_;
-  const int64_t changes_at_start_;
   size_t written_ = 0, largest_ = 0, reserved_ = 0;
   size_t unasked_ = resp::MemoryRoom::kStep;  // what a script may write before it asks again
   size_t moved_ = 0;                          // what this script had read at its first removal
-  bool spares_all_ = false;
-  std::set<std::string, std::less<>> spared_;
+  size_t stored_ = 0;
+  bool stopped_ = false;
 };
 
 }  // namespace holdfast::node

@@ -162,6 +162,11 @@ bool MemoryBudget::fits_request(uint64_t resident, bool costly) const {
   return limit.bytes == 0 || resident <= limit.leaving(24) || (costly && resident + kKernelBytes <= limit.leaving(4));
 }
 
+bool MemoryBudget::fits_small_request(uint64_t resident) const {
+  const uint64_t page_tables = hard_.bytes / 256, margin = std::min(3 * kMegabyte, hard_.bytes / 32);
+  return fits_request(resident, true) || resident + page_tables + margin <= hard_.bytes;
+}
+
 bool MemoryBudget::fits_value(uint64_t resident) const {
   return hard_.bytes == 0 || resident < limit_for_requests().threshold(MemoryPressure::critical);
 }

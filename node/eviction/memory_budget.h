@@ -86,6 +86,8 @@ class MemoryBudget {
   // Returns whether one request or script may bring the process to `resident`. `costly`: a failure would hurt, because the
   // request has already written, for example.
   bool fits_request(uint64_t resident, bool costly) const;
+  // Returns the same for a request of a few megabytes. It may go furthest, so that clients can drain a full node.
+  bool fits_small_request(uint64_t resident) const;
   // Returns the same for a value that stays.
   bool fits_value(uint64_t resident) const;
 

@@ -22,6 +22,7 @@ pytestmark = [pytest.mark.ours, pytest.mark.jemalloc, pytest.mark.skipif(bool(av
 
 MB = 1 << 20
 LIMIT_MB = 96
+MARGIN_MB = 2  # The kernel charges the container for more than the resident memory.
 NAMED_LIMIT = f"the memory limit of the container or machine ({LIMIT_MB} MB)"
 NODE = 'save ""\nenable-debug-command yes\n'
 # Lua's memory does not count toward maxmemory.
@@ -34,7 +35,7 @@ def containers(space: Workspace) -> Iterator[Containers]:
     with contextlib.closing(Containers(space, LIMIT_MB)) as made:
         yield made
         for process in space.processes:
-            assert not process.running() or peak_resident(process) < LIMIT_MB * MB, process.name
+            assert not process.running() or peak_resident(process) < (LIMIT_MB - MARGIN_MB) * MB, process.name
 
 
 @contextlib.contextmanager
@@ -113,11 +114,6 @@ def test_a_reply_can_use_most_of_the_headroom(space: Workspace, containers: Cont
 def test_writes_are_reported_as_executed(space: Workspace, containers: Containers) -> None:
     with connect(space, containers) as client:
         fill(client, "RPUSH k")
-        client.send("MULTI", "INCR n", "LRANGE k 0 -1", *["LRANGE k 0 999", "INCR n"] * 40, "EXEC")
-        first, whole, *rest = [client.read() for _ in range(84)][-1]
-        assert [first, *rest[1::2]] == list(range(1, 42)) and len(rest[0]) == 1000
-        assert_refused(whole)
-        assert_refused(rest[-2])
 
         def script(body: str) -> str:
             reply = client("EVAL", f"redis.call('INCR', 'n') local s, t = string.rep('x', 1e5), {{}} for i = 1, 1e4 do t[i] = s end {body}", 0)
@@ -128,7 +124,7 @@ def test_writes_are_reported_as_executed(space: Workspace, containers: Container
         for body in ("redis.call('LRANGE', 'k', 0, -1)", "cjson.encode(t)", "cmsgpack.pack(t)", "table.concat(t)",
                      "for i = 1, 1e4 do redis.call('SET', i, s) end"):
             assert "earlier writes remain" in script(body)
-        assert client("GET n") == "47"
+        assert client("GET n") == "6"
 
 
 def transaction(client: PlainClient, *commands: str) -> list | str:
@@ -146,11 +142,54 @@ def test_data_whose_reply_was_refused_is_not_removed(space: Workspace, container
                 assert_refused(reply)
         assert_refused(client("EVAL", "redis.pcall('SMEMBERS', 'k') return redis.call('DEL', 'k')", 0))
         assert client("DEBUG DIGEST") == before
-        # A transaction that has begun to write still executes its writes to other keys.
-        first, *refusals, last = transaction(client, "INCR n", "SMEMBERS k", "DEL k", "FLUSHALL", "EVAL return(redis.call('DEL','k')) 0", "DEL n")
+        # What a script will read is not known in advance, so the writes stop there.
+        first, *refusals = transaction(client, "INCR n", "EVAL return(redis.call('SMEMBERS','k')) 0", "DEL k", "FLUSHALL", "DEL n")
         for reply in refusals:
             assert_refused(reply)
-        assert (first, last, client("DEBUG DIGEST")) == (1, 1, before)
+        assert (first, client("DEL n"), client("DEBUG DIGEST")) == (1, 1, before)
+
+
+@pytest.mark.parametrize(("writer", "too_large", "small"), [
+    (("RPUSH k",), ["RENAME k work;LRANGE work 0 -1;DEL work", "RENAME k a;RENAMENX a work;LPOP work 1000000;DEL work",
+                    "INCR n" + ";LRANGE k 0 999" * 40, "SELECT 1;INCR n;SELECT 0;LRANGE k 0 -1;SELECT 1", "INCR n;COPY k new;DEL k"],
+     "RENAME k work;LRANGE work 0 4999;LPOP work 100;RENAME work k"),
+    (("ZADD k", 1), ["INCR n;ZUNIONSTORE work 1 k;DEL k", "RENAME k work;ZRANGEBYSCORE work 0 1;DEL work"],
+     "RENAME k work;ZRANGEBYSCORE work 0 1 LIMIT 0 5000;ZPOPMIN work 50;RENAME work k"),
+], ids=["list", "sorted-set"])
+def test_a_transaction_is_all_or_nothing(space: Workspace, containers: Containers, writer: tuple, too_large: list[str], small: str) -> None:
+    with connect(space, containers) as client:
+        fill(client, *writer)
+        before = client("DEBUG DIGEST")
+        for commands in too_large:
+            reply = transaction(client, *commands.split(";"))
+            assert isinstance(reply, ReplyError) and reply.startswith("EXECABORT") and NAMED_LIMIT in reply, commands
+            assert (client("DEBUG DIGEST"), client("EXISTS k")) == (before, 1)
+        renamed, read, popped, restored = transaction(client, *small.split(";"))
+        assert (renamed, len(read), len(popped), restored) == ("OK", 5000, 100, "OK")
+
+
+def test_a_reply_of_a_few_megabytes_does_not_take_the_margin(space: Workspace, containers: Containers) -> None:
+    """A buffer that doubles takes up to three times its size. The script's memory leaves less and less room for that."""
+    script = "local s, t = ('x'):rep(970), {} for i = 1, ARGV[1] do t[i] = s .. i end "
+    script += "local reply = {} for i = 1, 3900 do reply[i] = s end return reply"
+    with connect(space, containers) as client:
+        fill(client, "RPUSH k")
+        replies = [client("EVAL", script, 0, count) for count in range(8000, 24_000, 1000)]
+        assert len(replies[0]) == 3900 and NAMED_LIMIT in replies[-1]
+
+
+@pytest.mark.parametrize("write", ["string", "script"])
+def test_a_monitor_is_disconnected_if_its_output_does_not_fit(space: Workspace, containers: Containers, write: str) -> None:
+    with connect(space, containers) as client, PlainClient(client.socket.getpeername()[1]) as monitor:
+        fill(client, "RPUSH k")
+        assert [monitor("MONITOR"), client("SET", "medium", "x" * 300_000)] == ["OK", "OK"]
+        assert monitor.read().endswith('xxx"')
+        if write == "string":
+            assert client("SET", "large", bytes(3 * MB)) == "OK"
+        else:
+            writes = "for i = 1, 3000 do redis.call('SET', 'small', ('\\0'):rep(10000)) end return 1"
+            assert client("EVAL", writes, 0) == 1
+        poll(lambda: "flags=O" not in client("CLIENT LIST"), 20, "the monitor is disconnected")
 
 
 DRAIN = "local all = redis.call('LRANGE', 'k', 0, -1) redis.call('LTRIM', 'k', 1, 0) return all"

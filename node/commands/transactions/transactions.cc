@@ -6,6 +6,7 @@
 #include "node/engine/execution_unit.h"
 #include "node/engine/link_control.h"
 #include "node/engine/node.h"
+#include "node/engine/rehearsal.h"
 #include "node/engine/unit_memory.h"
 #include "node/transactions/watch_table.h"
 
@@ -60,6 +61,9 @@ void exec(Call& call) {
   const bool stale = transaction.stale() || WatchTable::expired_since_watch(transaction, call.keys);
   const bool may_write = (transaction.flags() & (command::kWrite | command::kMayReplicate)) != 0;
   const bool is_large = transaction.queued_bytes() > resp::MemoryRoom::kStep;
+  // Even a read before the first write can take the room that large writes were admitted for.
+  const bool rehearses =
+      transaction.needs_rehearsal() || (is_large && may_write && (transaction.flags() & command::kReadonly) != 0);
   std::vector<OwnedCommand> commands = transaction.take();
   call.node.watches().unwatch(transaction);
   if (refused) {
@@ -71,7 +75,8 @@ void exec(Call& call) {
   if (stale) return call.reply.null_array();
   call.no_propagation();  // the queued commands propagate themselves
   UnitMemory room(call.node, call.origin, may_write);
-  if (is_large && !room.admits_transaction(commands)) {
+  if ((is_large && !room.admits_transaction(commands)) ||
+      (rehearses && !rehearse(call, commands, room.stored_bytes()))) {
     return call.reply.error("EXECABORT Transaction discarded because of: " + call.node.evictor().request_refusal());
   }
   run_queued(call, commands, room);

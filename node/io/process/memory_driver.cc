@@ -60,11 +60,12 @@ MemoryDriver::MemoryDriver(boost::asio::io_context& io, const Parts& parts) : pa
   lua::State::on_growth([this](size_t bytes, size_t block) {
     using enum lua::State::Room;
     // A function library from the primary or from a file must load in any case.
-    if (parts_.node.running_script() == nullptr || (bytes <= kUnasked && !budget_.enabled())) return plenty;
+    if (parts_.node.running_script() == nullptr || (bytes <= kUnasked && has_ample_room(kUnaskedPeak))) return plenty;
     const uint64_t resident = resident_after_purge(block) + block + (unit == nullptr ? 0 : unit->reserved_bytes());
     if (budget_.pressure_at(resident) == MemoryPressure::none && budget_.fits_request(resident + bytes / 4, false))
       return plenty;
-    return bytes <= kUnasked || fits_request(block, unit_may_write()) ? scarce : none;
+    if (bytes <= kStep || (bytes <= kUnasked && fits_small_request(block + kStep))) return scarce;
+    return fits_request(block + kStep, unit_may_write()) ? scarce : none;
   });
 }
 
@@ -101,6 +102,29 @@ bool MemoryDriver::fits_request(uint64_t bytes, bool costly) const {
   return budget_.fits_request(anonymous_resident_bytes() + bytes, costly);
 }
 
+// Returns what the process can have resident at most after `planned` more bytes. Only the executor's allocations show pages
+// that were freed again, and only the used memory shows other threads and mapped values.
+uint64_t MemoryDriver::resident_bound(uint64_t planned) {
+  const uint64_t used = parts_.node.process().used_memory();
+  if (unit != nullptr) planned += unit->reserved_bytes();
+  if (reading_) {
+    const uint64_t growth = *allocated_ - reading_->allocated + (used - std::min(used, reading_->used));
+    const uint64_t bound = reading_->resident + growth + planned;
+    if (growth < kStep || budget_.fits_request(bound, false)) return bound;
+  }
+  reading_ = Reading{anonymous_resident_bytes(), *allocated_, used};
+  return reading_->resident + planned;
+}
+
+bool MemoryDriver::has_ample_room(uint64_t bytes) { return budget_.fits_request(resident_bound(bytes), false); }
+
+bool MemoryDriver::fits_small_request(uint64_t bytes) {
+  if (budget_.fits_small_request(resident_bound(bytes))) return true;
+  release_free_memory();
+  reading_.reset();
+  return budget_.fits_small_request(resident_bound(bytes));
+}
+
 bool MemoryDriver::unit_may_write() const { return unit != nullptr && unit->may_write(); }
 
 // Blocks the executor, so it is only for a script that would otherwise fail.
@@ -115,8 +139,9 @@ void MemoryDriver::await_lazy_free(uint64_t bytes) const {
 
 // Refusing input disconnects its client, and the reply of a write may be the only copy of what it has removed.
 bool MemoryDriver::has_room(size_t bytes, Use use, bool short_before) {
+  if (use == Use::small && !output_crowds() && fits_small_request(bytes)) return true;
   const bool writes = KeyScope::current().author != 0;
-  const bool costly = use == Use::long_argument || (use == Use::reply && writes) || unit_may_write();
+  const bool costly = use == Use::long_argument || (use != Use::work && writes) || unit_may_write();
   // Each further read of a long transaction would measure again, only to get the same answer.
   if (!costly) return !short_before && fits_request(bytes, false);
   if (fits_request(bytes, true)) return true;
@@ -138,8 +163,10 @@ bool MemoryDriver::has_room_for_request(std::string_view command, size_t argumen
   return fits_request(stores ? copies + views + arguments * kElementOverhead : std::max(copies, views), true);
 }
 
+bool MemoryDriver::is_crowded() { return output_crowds() || !has_ample_room(kUnaskedPeak); }
+
 // With a budget, the node delays readers between their commands instead.
-bool MemoryDriver::is_crowded() const {
+bool MemoryDriver::output_crowds() const {
   return !budget_.enabled() && parts_.node.server().output_memory.all_waiting() >= RoomWait::kLeastOutput &&
          parts_.node.process().used_memory() > budget_.hard_limit() / 2;
 }
@@ -266,6 +293,7 @@ void MemoryDriver::tick() {
   Node& node = parts_.node;
   const Instant now = node.clock().now();
   if (now >= read_limit_at_) configure();
+  reading_.reset();
   if (!budget_.enabled() || node.in_transaction()) return;
   purged_to_ = 0;
   measure();

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -36,7 +37,8 @@ class MemoryDriver final : public MemoryGuard {
   bool holds_for_room(server::Session& session) override;
   bool has_room(size_t bytes, Use use, bool short_before) override;
   bool has_room_for_request(std::string_view command, size_t arguments, size_t bytes) override;
-  bool is_crowded() const override;
+  bool is_crowded() override;
+  bool has_ample_room(uint64_t bytes) override;
 
  private:
   struct Held {
@@ -50,6 +52,14 @@ class MemoryDriver final : public MemoryGuard {
     bool held = false;
   };
 
+  // The resident memory at one moment, with the counters that bound its growth since.
+  struct Reading {
+    uint64_t resident, allocated, used;
+  };
+
+  uint64_t resident_bound(uint64_t planned);
+  bool fits_small_request(uint64_t bytes);
+  bool output_crowds() const;
   uint64_t resident_after_purge(uint64_t planned);
   bool fits_request(uint64_t bytes, bool costly) const;
   void await_lazy_free(uint64_t bytes) const;
@@ -66,6 +76,7 @@ class MemoryDriver final : public MemoryGuard {
   std::vector<Held> held_;
   std::map<uint64_t, WithoutRoom> without_room_;  // by client ID
   uint64_t purged_to_ = 0;                        // resident memory after the last purge of this tick
+  std::optional<Reading> reading_;                // of this tick
   Instant read_limit_at_{}, quiet_until_{};
   bool delayed_ = false;  // since the last tick
   size_t logged_measure_ = 0;

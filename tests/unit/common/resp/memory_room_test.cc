@@ -20,12 +20,13 @@ class LimitedReply : public testing::Test, public MemoryRoom {
     reply.gather(parts);
     reply.limit(*this, replying);
   }
-  bool has_room(size_t bytes, Use, bool) override {
+  bool has_room(size_t bytes, Use use, bool) override {
     ++questions;
+    last_use = use;
     return text.size() + used + bytes <= most;
   }
   bool has_room_for_request(std::string_view, size_t, size_t) override { return true; }
-  bool is_crowded() const override { return crowded; }
+  bool is_crowded() override { return crowded; }
   void write_megabytes(size_t count) {
     for (size_t i = 0; i < count * 1024; ++i) reply.bulk(element);
   }
@@ -36,12 +37,13 @@ class LimitedReply : public testing::Test, public MemoryRoom {
   Writer reply{text};
   bool replying = true, crowded = false;
   size_t most = 20 * kMegabyte, used = 0, questions = 0;
+  Use last_use = Use::long_argument;
 };
 
 TEST_F(LimitedReply, AnOrdinaryReplyAsksForNothing) {
   most = 0;
   write_megabytes(3);
-  EXPECT_TRUE(reply.claim(kMegabyte));
+  EXPECT_TRUE(reply.claim(kUnaskedInCrowd));
   EXPECT_FALSE(reply.refused());
   EXPECT_EQ(questions, 0U);
 }
@@ -52,6 +54,24 @@ TEST_F(LimitedReply, AMediumReplyAsksInACrowd) {
   for (int i = 0; i < 60; ++i) reply.bulk(element);
   EXPECT_EQ(questions, 0U);
   write_megabytes(1);
+  EXPECT_TRUE(reply.refused());
+}
+
+TEST_F(LimitedReply, ASmallRequestNeedsLittleMoreThanItTakes) {
+  most = kMegabyte / 2;
+  crowded = true;
+  for (int i = 0; i < 100; ++i) reply.bulk(element);
+  EXPECT_TRUE(reply.claim(100'000));
+  EXPECT_FALSE(reply.refused());
+  EXPECT_EQ(last_use, Use::small);
+  EXPECT_FALSE(reply.claim(kMegabyte));
+}
+
+TEST_F(LimitedReply, ALaterCommandOfATransactionAsksAgain) {
+  write_megabytes(1);
+  reply.end_reply(true);
+  used = most;
+  write_megabytes(2);
   EXPECT_TRUE(reply.refused());
 }
 

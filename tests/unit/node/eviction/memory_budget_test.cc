@@ -149,6 +149,8 @@ TEST_F(MemoryBudgetTest, OneRequestIsLimitedWithAndWithoutMaxmemory) {
     EXPECT_FALSE(budget.fits_request(945 * kMb, false));
     EXPECT_TRUE(budget.fits_request(985 * kMb, true));
     EXPECT_FALSE(budget.fits_request(995 * kMb, true));
+    EXPECT_TRUE(budget.fits_small_request(992 * kMb));
+    EXPECT_FALSE(budget.fits_small_request(995 * kMb));
     EXPECT_TRUE(budget.fits_value(925 * kMb));
     EXPECT_FALSE(budget.fits_value(935 * kMb));
   }
