@@ -162,8 +162,9 @@ bool is_only_evicted(const CellMetadata& own, const CellMetadata& theirs, const 
   for (const Put& put : theirs.ended) {
     if (!is_news(put, own, input) || (put.restores() && put.fate == Fate::removed)) continue;
     if (put.removes) {
-      if (put.fate == Fate::removed) return false;
-      is_evicted = true;
+      // An eviction also ends a removal that both sites had, on which increments may have built.
+      if (put.fate == Fate::removed && is_unseen(put, own, input)) return false;
+      is_evicted |= put.fate == Fate::evicted;
       continue;
     }
     // The peer may have overwritten the cell before it evicted the key. An element then gets its old value back, so that

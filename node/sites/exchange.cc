@@ -104,7 +104,8 @@ void Exchange::begin_batch(bool has_new_reports) {
 
 Routing Exchange::routing(const Packet& packet) {
   Routing routing{site_.mesh.is_steady(), site_.state.version_2_until, packet.ends_batch ? batch_written_ : 0};
-  if (!site_.edits.relays && !packet.keys.empty()) routing.after = site_.mesh.merged();
+  if (!packet.keys.empty() && site_.mesh.seen().size() > 1) routing.after = site_.mesh.seen();
+  routing.relays = site_.edits.relays;
   routing.wants_scan = outbox_.take_lost_removal();
   return routing;
 }
@@ -154,7 +155,7 @@ Result<> Exchange::check(const Packet& packet) const {
 
 // The wait has a limit, because two site links that have fallen behind can each hold what the other is waiting for.
 bool Exchange::waits_for_earlier_writes(const Packet& packet) {
-  if (!packet.routing || packet.routing->after.empty()) return false;
+  if (!packet.routing || packet.routing->relays || packet.routing->after.empty()) return false;
   // A site link that stays behind is waited for only once, until it has delivered what was missing last.
   if (!site_.mesh.awaits(last_missing_)) out_of_order_since_.reset();
   if (!site_.mesh.awaits(packet.routing->after)) return false;
@@ -203,6 +204,7 @@ void Exchange::merge(const Packet& packet) {
     KeyEditor(site_.edits, change.key, wall).merge(change, &outbox_, refuses_evictions);
   }
   caught_up_ |= packet.ends_batch;
+  if (packet.routing && packet.routing->relays) site_.mesh.relayed(packet.routing->after);
   if (packet.ends_batch && packet.routing) site_.mesh.batch_merged(peer_writer_, packet.routing->written);
   for (const auto& [site, report] : packet.reports) {
     if (site != site_.state.name) site_.rounds.learn(site, report);

@@ -119,10 +119,6 @@ void KeyEditor::write(Cell cell, bool removes) {
   // Only a push creates a list's element, so there is no need to look it up.
   CellMetadata metadata = cell.type == CellType::list ? load(cell) : load_to_change(cell);
   metadata.born = context_.stall.keep(metadata.born);
-  // A peer may still have the element and restore it, if the key was evicted here. Its removal must then be remembered.
-  const bool may_be_restored = header_.eviction && header_.string.born == 0 &&
-                               header_.eviction->time > header_.clear.value_or(Clear()).repetition;
-  if (removes && may_be_restored && metadata.empty()) metadata.born = 0;
   add_put(metadata, removes);
   save(cell, std::move(metadata));
 }
@@ -260,11 +256,8 @@ void KeyEditor::create(CellType type) {
   // Another site may still have an expired value that this site has removed, so even a missing key needs a clear. An
   // unsettled one is enough. Repeating it would visit all of a queue's recent pops whenever the queue runs empty.
   // A new type does need a new clear, or its cells could arrive before the old type's removals and lose against that type.
-  bool has_clear = header_.clear.has_value();
   // After an eviction, a clear would stop the rest of the key from being restored. After an expiry, it must.
-  if (header_.eviction && (!has_clear || header_.eviction->time > header_.clear->repetition)) {
-    has_clear = !is_expired(header_.expiry);
-  }
+  const bool has_clear = header_.is_evicted() ? !is_expired(header_.expiry) : header_.clear.has_value();
   if (!has_clear || store_.type() || (header_.types_written & ~bit_of(type)) != 0) discard();
   set_expiry(std::nullopt);
 }

@@ -18,7 +18,7 @@ void KeyEditor::merge(const KeyChange& theirs, const Outbox* source, bool refuse
   Merge merge{theirs, header.eviction > header_.eviction && state.is_recent(header.eviction->round)};
   merge.missed_clear = header_.clear > header.clear && state.is_recent(header_.clear->round);
   // If the clears differ, the values may have been deleted before they were evicted.
-  merge.restores = header.eviction && !clears && !merge.missed_clear && cancels_eviction(merge, refuses_evictions);
+  merge.restores = header.is_evicted() && !clears && !merge.missed_clear && cancels_eviction(merge, refuses_evictions);
 
   if (clears) header_.clear = header.clear;
   if (merge.evicts) {

@@ -13,16 +13,31 @@ void Mesh::poll(bool complete, View view, Round round) {
   steady_ = complete_since_ && round >= *complete_since_ + kRoundsUntilSteady;
 }
 
-void Mesh::link_opened(WriterId peer) { merged_.push_back({peer}); }
+void Mesh::link_opened(WriterId peer) {
+  merged_.push_back({peer});
+  seen_.push_back({peer});
+}
 
 void Mesh::link_closed(WriterId peer) {
-  if (const auto at = std::ranges::find(merged_, peer, &Written::writer); at != merged_.end()) merged_.erase(at);
+  for (std::vector<Written>* list : {&merged_, &seen_}) {
+    if (const auto at = std::ranges::find(*list, peer, &Written::writer); at != list->end()) list->erase(at);
+  }
   ++closed_links_;
   complete_since_.reset();
 }
 
 void Mesh::batch_merged(WriterId peer, HybridTime written) {
   std::ranges::find(merged_, peer, &Written::writer)->time = written;
+  note_seen({peer, written});
+}
+
+void Mesh::relayed(const std::vector<Written>& writes) {
+  for (const Written& written : writes) note_seen(written);
+}
+
+void Mesh::note_seen(const Written& written) {
+  const auto at = std::ranges::find(seen_, written.writer, &Written::writer);
+  if (at != seen_.end()) at->time = std::max(at->time, written.time);
 }
 
 bool Mesh::awaits(const std::vector<Written>& writes) const {

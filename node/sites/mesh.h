@@ -27,13 +27,19 @@ class Mesh {
   void link_closed(WriterId peer);
   uint64_t closed_links() const { return closed_links_; }
   void batch_merged(WriterId peer, HybridTime written);
-  // Returns what has been merged from each linked peer.
+  // A packet may have brought these writes through a third site.
+  void relayed(const std::vector<Written>& writes);
+  // Returns what has been merged from each linked peer on its own site link.
   const std::vector<Written>& merged() const { return merged_; }
+  // Also includes what may have been relayed.
+  const std::vector<Written>& seen() const { return seen_; }
   // Returns whether one of these writes has yet to arrive on its site link.
   bool awaits(const std::vector<Written>& writes) const;
 
  private:
-  std::vector<Written> merged_;
+  void note_seen(const Written& written);
+
+  std::vector<Written> merged_, seen_;
   uint64_t closed_links_ = 0;
   View view_ = 0;
   std::optional<Round> complete_since_;

@@ -64,6 +64,7 @@ void put_body(std::string& to, const Packet& packet) {
     put_number(to, written.time);
   }
   put_number(to, packet.routing->wants_scan);
+  put_number(to, packet.routing->relays);
 }
 
 void put_body(std::string& to, const SnapshotPiece& piece) {
@@ -136,6 +137,7 @@ Routing read_routing(Decoder& from, const Packet& packet) {
   routing.after.resize(from.up_to(kMaxMembers));
   for (Written& written : routing.after) written = {from.word(), from.number()};
   routing.wants_scan = from.flag();
+  routing.relays = from.flag();
   return routing;
 }
 

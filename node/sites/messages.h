@@ -79,8 +79,9 @@ struct Routing {
   bool mesh_is_steady = false;  // see mesh.h
   Round version_2_until = 0;    // as in the site state
   HybridTime written = 0;       // At the end of a batch, the sender's writes up to this time have been sent.
-  std::vector<Written> after;   // what the sender has merged from other sites, unless it relays that
+  std::vector<Written> after;   // what the sender has merged from other sites
   bool wants_scan = false;      // The sender has pruned a removal without sending it.
+  bool relays = false;          // The sender also passes on those other writes, so there is no need to wait for them.
 };
 
 struct Packet {

@@ -92,6 +92,8 @@ struct KeyHeader {
   std::optional<EvictionStamp> eviction;
 
   bool empty() const { return !clear && !eviction && !expiry_stamp && string.empty(); }
+  // Returns whether no clear has followed the eviction, so that a site may still cancel it.
+  bool is_evicted() const { return eviction && (!clear || eviction->time > clear->repetition); }
   void drop_settled(Round horizon);
   bool operator==(const KeyHeader&) const = default;
 };

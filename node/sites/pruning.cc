@@ -19,6 +19,10 @@ bool Pruner::is_urgent(const SiteOptions& options, const SiteStore& store) {
   return !options.relinks() && store.metadata_bytes() >= options.metadata_limit / 4 * 3;
 }
 
+size_t Pruner::most_kept_deletions(const SiteOptions& options) {
+  return std::min(kMostKeptDeletions, options.metadata_limit / kLimitPerKeptDeletion);
+}
+
 void Pruner::track_stall() {
   const SiteState& state = site_.state;
   const Instant now = site_.env.now();
@@ -125,12 +129,6 @@ Pruner::Verdict Pruner::decide(const CellMetadata& metadata) const {
   return is_safe || urgent_ ? judge(metadata) : Verdict::keep;
 }
 
-// The deletion of a string also invalidates what the absent site has cached meanwhile, which is worth a fixed amount of memory.
-bool Pruner::keeps_deletion(const CellMetadata& metadata) {
-  const size_t most = std::min(kMostKeptDeletions, site_.options.metadata_limit / kLimitPerKeptDeletion);
-  return metadata.put && kept_deletions_++ < most;
-}
-
 // A peer must have had its chance to cancel an eviction, because a pruned put can only be ended for good.
 bool Pruner::is_unsent(Key key, const KeyHeader& header) const {
   return (header.eviction && header.eviction->time > acknowledged_) ||
@@ -150,11 +148,14 @@ void Pruner::prune_last_candidate() {
   const KeyHeader header = load_header(key.header(), horizon);
   candidate_is_sent_ = candidate_is_sent_ || !is_unsent(name, header);
   has_work_ |= !candidate_is_sent_;
+  // The absent site may restore an evicted key, including the elements that have been removed from it here.
+  const bool may_be_restored = header.is_evicted() && header.string.born < site_.edits.stall.began;
   CellList pruned, reset;
   cell_cursor_ = key.scan_cell_metadata(cell_cursor_, [&](Cell cell, std::string_view bytes) {
     --credit_;
     const Verdict verdict = decide(load_metadata(bytes, cell.type, horizon));
     if (verdict == Verdict::keep) return;
+    if (verdict == Verdict::prune && may_be_restored && cell.type != CellType::list && keeps_deletion()) return;
     (verdict == Verdict::prune ? pruned : reset).add(cell);
   });
   for (const Cell cell : pruned) {
@@ -165,7 +166,8 @@ void Pruner::prune_last_candidate() {
   if (cell_cursor_ == 0 && !key.has_cell_metadata() && !key.type()) {
     const Verdict verdict = header.clear && header.clear->time != 0 ? Verdict::keep : decide(header.string);
     if (verdict == Verdict::reset_tally) reset.add(kStringCell);
-    if (verdict == Verdict::prune && !keeps_deletion(header.string)) {
+    // The deletion of a string also invalidates what the absent site has cached meanwhile.
+    if (verdict == Verdict::prune && !(header.string.put && keeps_deletion())) {
       key.set_header({});
       changed = true;
     }

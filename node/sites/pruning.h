@@ -29,6 +29,8 @@ class Pruner {
   void poll(bool member_is_absent, HybridTime acknowledged);
   // Returns whether the metadata is so large that the usual conditions are dropped until the end of the scan.
   static bool is_urgent(const SiteOptions& options, const SiteStore& store);
+  // Some deletions also apply to values that only the absent site has, which is worth a fixed amount of memory.
+  static size_t most_kept_deletions(const SiteOptions& options);
 
  private:
   enum class Verdict : uint8_t { keep, reset_tally, prune };
@@ -39,7 +41,7 @@ class Pruner {
   bool is_unsent(Key key, const KeyHeader& header) const;
   void prune_last_candidate();
   void drop_last_candidate();
-  bool keeps_deletion(const CellMetadata& metadata);
+  bool keeps_deletion() { return kept_deletions_++ < most_kept_deletions(site_.options); }
   Verdict judge(const CellMetadata& metadata) const;
   // Also applies the usual conditions to a part of the last candidate.
   Verdict decide(const CellMetadata& metadata) const;

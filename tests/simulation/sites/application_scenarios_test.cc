@@ -228,6 +228,29 @@ TEST(SitesScenario, AWriteWaitsForOneThatItHadSeenOnASlowerSiteLink) {
   });
 }
 
+// Only the third site has noticed yet that the first one misses a peer.
+TEST(SitesScenario, AWriteWaitsForOneThatItHadSeenThroughARelayingSite) {
+  constexpr int d = 3;
+  play_linked({.sites = 4, .faults = Faults::network}, [](Scenario& s) {
+    s.advance_to(s.state(a).round + 6);
+    s.paths[b][a] = Path::blocked;
+    s.run_until([&] {
+      if (s.machine(a).relays()) return true;
+      s.paths[a][b] = s.paths[a][d] = Path::fast;
+      s.transmit(false);
+      s.paths[a][b] = s.paths[a][d] = Path::blocked;
+      return false;
+    });
+    s.paths[c][d] = Path::blocked;
+    s.set(a, "question");
+    s.run_until([&] { return s.get(b) == "question"; });
+    s.expect(!s.machine(b).relays());
+    s.set(b, "answer", kCart);
+    s.pass(Millis(300));
+    s.expect(s.get(d, kCart) == "missing");
+  });
+}
+
 // The waiting site is a round behind the write that it has merged, and does not relay it.
 TEST(SitesScenario, SiteWaitCoversTheWritesThatWereMergedBeforeIt) {
   play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {

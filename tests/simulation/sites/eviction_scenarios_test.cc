@@ -113,18 +113,55 @@ TEST(SitesScenario, ACancelledEvictionDoesNotCountAnIncrementThatWasOverwritten)
 }
 
 TEST(SitesScenario, ARemovalFromAnEvictedKeyIsNotPruned) {
+  for (const char* added : {"seen", "tea"}) {
+    play_linked({.faults = Faults::network}, [&](Scenario& s) {
+      for (const char* field : {"owner", "tea"}) set_field(s, a, field);
+      s.settle();
+      s.partition(a, b);
+      Command(s.at(a), kCart).evict();
+      Command(s.at(b), kCart).expire(Seconds(3600));
+      s.pass(Seconds(13));
+      for (const char* field : {"seen", added}) set_field(s, a, field);
+      Command(s.at(a), kCart).put({CellType::hash, "tea"}, std::nullopt);
+      s.pass(Seconds(3));
+      s.settle();
+      s.expect(size_at(s, a, kCart) == 2);
+    });
+  }
+}
+
+TEST(SitesScenario, ACancelledEvictionRestoresACounterThatBeganAfterADeletion) {
   play_linked({.faults = Faults::network}, [](Scenario& s) {
-    for (const char* field : {"owner", "tea"}) set_field(s, a, field);
+    Command(s.at(a), kKey).remove();
+    Command(s.at(a), kKey).add(kStringCell, {4});
+    s.turn();
+    Command(s.at(a), kKey).expire(Seconds(3600));
+    Command(s.at(b), kKey).evict();
     s.settle();
-    s.partition(a, b);
+    s.expect(s.get(b) == "4");
+  });
+}
+
+// The third site learns of the deletion from another write before it gets the eviction, which the deletion has left as it was.
+TEST(SitesScenario, AnEvictionIsNotCancelledAfterItsKeyWasDeleted) {
+  play_linked({.sites = 3, .faults = Faults::network, .window = 4}, [](Scenario& s) {
+    s.advance_to(s.state(a).round + 6);
+    set_field(s, a, "tea");
+    s.turn();
+    s.paths[a][c] = Path::blocked;
+    for (size_t packets = 0; packets < s.settings.window; ++packets) {
+      increment(s.at(a));
+      s.turn(Millis(10));
+    }
     Command(s.at(a), kCart).evict();
-    Command(s.at(b), kCart).expire(Seconds(3600));
-    s.pass(Seconds(13));
-    set_field(s, a, "seen");
-    Command(s.at(a), kCart).put({CellType::hash, "tea"}, std::nullopt);
-    s.pass(Seconds(3));
+    s.configure([](SiteOptions& options) { options.merge_version = 1; });
+    s.run_until([&] { return s.state(a).merge_version == 1; });
+    Command(s.at(a), kCart).discard();
+    s.turn();
+    set_field(s, b, "owner");
+    s.pass(Millis(1300));
     s.settle();
-    s.expect(size_at(s, a, kCart) == 2);
+    s.expect(size_at(s, c, kCart) == 1);
   });
 }
 

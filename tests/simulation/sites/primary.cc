@@ -33,7 +33,7 @@ bool needs_version_2(Dataset& data) {
 bool names_earlier_writes(std::string_view message, const SiteStore& store) {
   const auto parsed = parse_message(message, store);
   const Packet* packet = parsed ? std::get_if<Packet>(&*parsed) : nullptr;
-  return packet != nullptr && packet->routing && !packet->routing->after.empty();
+  return packet != nullptr && packet->routing && !packet->routing->relays && !packet->routing->after.empty();
 }
 
 // Returns the auxiliary fields of a snapshot.
@@ -116,9 +116,12 @@ void Primary::note_pruning(Key key, const CellList& had_metadata) {
   has_pruned_solo_key_ |= key == kSoloKey;
   world.note("{} prunes {}", label, key.name);
   const Faults faults = world.settings.faults;
-  const Writes safe = faults == Faults::network     ? data.writes
-                      : faults == Faults::failovers ? world.replicated
-                                                    : Writes();
+  // A tiny limit has no room for the removals that would keep elements from being restored.
+  const bool may_be_restored = load_header(store.header(), data.state.horizon()).is_evicted() &&
+                               Pruner::most_kept_deletions(world.sites[site].options) == 0;
+  const Writes safe = may_be_restored || faults == Faults::disasters ? Writes()
+                      : faults == Faults::network                    ? data.writes
+                                                                     : world.replicated;
   world.oracle.note_pruning(key, pruned, data.writes, safe);
 }
 
