@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -15,7 +16,9 @@
 namespace holdfast::node {
 namespace {
 
-enum class DataUse : uint8_t { none, read, pop, rename, copy, unite };
+using resp::MemoryRoom;
+
+enum class DataUse : uint8_t { none, read, pop, remove, rename, copy, unite };
 
 DataUse data_use(const Request& request) {
   using enum DataUse;
@@ -23,8 +26,9 @@ DataUse data_use(const Request& request) {
   // PFCOUNT and scripts have side effects.
   if (spec.has(command::kMayReplicate | command::kRunsScript | command::kRunsFunction)) return none;
   if (spec.has(command::kReadonly)) return read;
-  if (!spec.has(command::kWrite) || request.args.size() < 3) return none;
   const std::string_view name = spec.name;
+  if (name == "del" || name == "unlink") return remove;
+  if (!spec.has(command::kWrite) || request.args.size() < 3) return none;
   if (name == "lpop" || name == "rpop" || name == "spop" || name == "zpopmin" || name == "zpopmax") return pop;
   if (name == "rename" || name == "renamenx") return rename;
   if (name == "sunionstore" || name == "zunionstore") return unite;
@@ -50,8 +54,12 @@ class Rehearsal {
   }
 
  private:
-  // A reply can be several times as large as a compact value.
-  static constexpr size_t kReplyPerStoredByte = 4;
+  // The present name of some data, or nothing once the transaction has removed it.
+  using Source = std::optional<std::string_view>;
+
+  // A reply can be several times as large as a compact value. A stream stores its field names only once in each block.
+  static constexpr size_t kReplyPerStoredByte = 5, kReplyPerStreamByte = 64;
+  static constexpr size_t kElementFraming = 8;
 
   void add(const OwnedCommand& queued) {
     queued.views(words_);
@@ -62,12 +70,29 @@ class Rehearsal {
     const DataUse use = data_use(request);
     if (use == DataUse::read) return read(request);
     if (use == DataUse::pop) return pop(parse_int64(words_[2]).value_or(0));
-    if (use == DataUse::none) return;
+    if (use == DataUse::rename) return rename(command->spec->name == "rename");
+    if (use == DataUse::copy) return store(words_[2], origin_of(words_[1]));
     // A union is at least as large as its largest source.
-    const std::string_view target = words_[use == DataUse::unite ? 1 : 2];
-    const std::string_view source = use == DataUse::unite ? largest_source(request) : origin_of(words_[1]);
+    if (use == DataUse::unite) return store(words_[1], largest_source(request));
+    if (use != DataUse::remove) return;
+    for (const std::string_view key : request.args.subspan(1)) remove(key);
+  }
+
+  // Small keys are not worth remembering, and one command can remove millions of them.
+  void remove(std::string_view key) {
+    if (bytes_of(origin_of(key)) >= MemoryRoom::kUnaskedInCrowd) origins_[{exec_.db(), key}].reset();
+  }
+
+  // Whether RENAMENX will succeed is unknown, so the larger value counts.
+  void rename(bool replaces) {
+    const Source source = origin_of(words_[1]);
+    if (replaces) remove(words_[1]);
+    if (replaces || bytes_of(source) > bytes_of(origin_of(words_[2]))) origins_[{exec_.db(), words_[2]}] = source;
+  }
+
+  void store(std::string_view target, Source source) {
     origins_[{exec_.db(), target}] = source;
-    if (use != DataUse::rename) estimated_ += bytes_of_key(source);
+    estimated_ += bytes_of(source);
   }
 
   void select(int64_t db) {
@@ -75,59 +100,65 @@ class Rehearsal {
   }
 
   void pop(int64_t count) {
-    const Entry* entry = exec_.keys.find_raw(exec_.db(), origin_of(words_[1]));
+    const Entry* entry = find(origin_of(words_[1]));
     if (entry == nullptr || entry->type() == ValueType::string || entry->is_packed() || count <= 0) return;
     const size_t size = std::max<size_t>(entry->object()->size(), 1);
-    estimated_ += entry->memory_bytes() / size * std::min(size, static_cast<size_t>(count));
+    estimated_ += (entry->memory_bytes() / size + kElementFraming) * std::min(size, static_cast<size_t>(count));
   }
 
   void read(Request& request) {
     const command::KeyPositions keys = request.key_positions();
-    size_t bytes = keys.empty() ? exec_.node.process().used_memory() : 0;
+    // KEYS and SCAN return less than the keys take.
+    size_t bound = keys.empty() && !request.spec().has(command::kFast) ? exec_.node.process().used_memory() : 0;
     for (const int at : keys) {
       std::string_view& key = words_[static_cast<size_t>(at)];
-      key = origin_of(key);
-      bytes += bytes_of_key(key);
+      const Source source = origin_of(key);
+      key = source.value_or(key);
+      if (const Entry* entry = find(source))
+        bound +=
+            entry->memory_bytes() * (entry->type() == ValueType::stream ? kReplyPerStreamByte : kReplyPerStoredByte);
     }
-    if (bytes < resp::MemoryRoom::kUnaskedInCrowd) return;
-    bound_ += bytes * kReplyPerStoredByte;
-    if (!runs_reads_) return;
+    bound_ += bound;
+    if (bound == 0 || !runs_reads_) return;
     request.context.no_touch = true;
     const KeyScope scope(request.context);
     Call call(exec_.node, exec_.server, exec_.keys, request);
     call.in_exec = true;
-    request.command.handler(call);
+    exec_.keys.read_unobserved([&] { request.command.handler(call); });
     if (!exec_.reply.refused()) exec_.reply.end_reply(true);
   }
 
   // The real run measures again, so it needs some slack.
   bool rest_fits(size_t replied) {
-    using resp::MemoryRoom;
-    if (!runs_reads_)
-      return bound_ + estimated_ == 0 || guard_.has_ample_room(bound_ + estimated_ + 2 * MemoryRoom::kStep);
-    const size_t total = replied + estimated_;
+    const size_t total = (runs_reads_ ? replied : bound_) + estimated_;
     if (total <= MemoryRoom::kUnaskedInCrowd) return true;
+    if (!runs_reads_) return guard_.has_ample_room(total + 2 * MemoryRoom::kStep);
     const auto use = total <= MemoryRoom::kUnasked ? MemoryRoom::Use::small : MemoryRoom::Use::work;
     return guard_.has_room(estimated_ + std::min(2 * total, 3 * MemoryRoom::kStep), use, false);
   }
 
-  std::string_view largest_source(const Request& request) const {
-    std::string_view largest = origin_of(words_.back());
+  Source largest_source(const Request& request) const {
+    Source largest;
     for (const int at : request.key_positions()) {
-      const std::string_view key = origin_of(words_[static_cast<size_t>(at)]);
-      if (at != 1 && bytes_of_key(key) > bytes_of_key(largest)) largest = key;
+      const Source source = origin_of(words_[static_cast<size_t>(at)]);
+      if (at != 1 && bytes_of(source) > bytes_of(largest)) largest = source;
     }
     return largest;
   }
 
   // Returns the key that now has the data which `key` will have at this point of the transaction.
-  std::string_view origin_of(std::string_view key) const {
+  Source origin_of(std::string_view key) const {
     const auto found = origins_.find({exec_.db(), key});
     return found == origins_.end() ? key : found->second;
   }
 
-  size_t bytes_of_key(std::string_view key) const {
-    const Entry* entry = exec_.keys.find_raw(exec_.db(), key);
+  const Entry* find(Source source) const {
+    const Entry* entry = source ? exec_.keys.find_raw(exec_.db(), *source) : nullptr;
+    return entry == nullptr || exec_.keys.is_expired(*entry) ? nullptr : entry;
+  }
+
+  size_t bytes_of(Source source) const {
+    const Entry* entry = find(source);
     return entry == nullptr ? 0 : entry->memory_bytes();
   }
 
@@ -137,14 +168,15 @@ class Rehearsal {
   size_t estimated_;  // for the writes
   size_t bound_ = 0;  // of the reads' replies
   std::vector<std::string_view> words_;
-  std::map<std::pair<int, std::string_view>, std::string_view> origins_;  // by database and key
+  std::map<std::pair<int, std::string_view>, Source> origins_;  // by database and key
 };
 
 }  // namespace
 
 bool may_need_much(const Request& request) {
+  using enum DataUse;
   const DataUse use = data_use(request);
-  return use == DataUse::read ? !request.spec().has(command::kFast) : use != DataUse::none && use != DataUse::rename;
+  return use == read ? !request.spec().has(command::kFast) : use == pop || use == copy || use == unite;
 }
 
 // The first pass goes by the sizes of the keys alone, which settles it unless room is short.

@@ -168,6 +168,46 @@ def test_a_transaction_is_all_or_nothing(space: Workspace, containers: Container
         assert (renamed, len(read), len(popped), restored) == ("OK", 5000, 100, "OK")
 
 
+@pytest.mark.parametrize("shape", ["small-lists", "stream", "numbers"])
+def test_a_transaction_is_discarded_if_its_replies_exceed_the_size_of_a_key(space: Workspace, containers: Containers, shape: str) -> None:
+    with connect(space, containers) as client:
+        fill(client, "RPUSH k")
+        if shape == "small-lists":
+            client("DEL k")
+            for key in range(1300):
+                client("RPUSH", key, *texts(40, 1000))
+            commands = ";".join(f"RENAME {key} work;LRANGE work 0 -1;DEL work" for key in range(1300))
+        elif shape == "stream":
+            assert client("EVAL", "for i = 1, 40000 do redis.call('XADD', 'jobs', '1-*', ('f'):rep(800), 1) end return 1", 0) == 1
+            commands = "RENAME jobs work;XRANGE work - +;DEL work"
+        else:
+            client("LTRIM k 0 54999")
+            for _ in range(100):
+                assert not isinstance(client("EVAL", "for i = 1, 10 do redis.call('RPUSH', 'jobs', unpack(ARGV)) end", 0, *[100] * 4500), ReplyError)
+            commands = "RENAME jobs work;LPOP work 10000000;DEL work"
+        before = client("DBSIZE")
+        reply = transaction(client, *commands.split(";"))
+        assert isinstance(reply, ReplyError) and reply.startswith("EXECABORT"), reply[-1:]
+        assert (client("DBSIZE"), client("EXISTS work")) == (before, 0)
+
+
+def test_checking_a_transaction_has_no_effect(space: Workspace, containers: Containers) -> None:
+    with connect(space, containers, "maxmemory 75%\nnotify-keyspace-events Em\n") as client, PlainClient(client.socket.getpeername()[1]) as listener:
+        fill(client, "SADD k")
+        listener("SUBSCRIBE __keyevent@0__:keymiss")
+        client("CONFIG RESETSTAT")
+        assert transaction(client, "INCR n", "SINTER k absent", "GET last") == [1, [], None]
+        assert [listener.read()[2], listener.read()[2]] == ["absent", "last"]
+        assert {"keyspace_hits:1", "keyspace_misses:2"} <= set(client("INFO stats").split())
+
+
+def test_a_transaction_is_not_discarded_for_data_that_it_does_not_read(space: Workspace, containers: Containers) -> None:
+    with connect(space, containers) as client:
+        fill(client, "RPUSH k")
+        assert transaction(client, "RENAME k old", "LRANGE k 0 -1", "RENAME old k") == ["OK", [], "OK"]
+        assert transaction(client, "DEL k", "RPUSH k job", "LRANGE k 0 -1") == [1, 1, ["job"]]
+
+
 def test_a_reply_of_a_few_megabytes_does_not_take_the_margin(space: Workspace, containers: Containers) -> None:
     """A buffer that doubles takes up to three times its size. The script's memory leaves less and less room for that."""
     script = "local s, t = ('x'):rep(970), {} for i = 1, ARGV[1] do t[i] = s .. i end "
