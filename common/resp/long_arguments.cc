@@ -6,8 +6,6 @@
 namespace holdfast::resp {
 
 namespace {
-constexpr size_t kMaxCopied = 1024 * 1024;  // if more has come already, it stays in the input
-constexpr size_t kReadAtOnce = 1024 * 1024;
 constexpr size_t kLineEnd = 2;
 }  // namespace
 
@@ -15,7 +13,7 @@ size_t LongArguments::begin(const RequestParser& parser, std::string_view input)
   const auto awaited = parser.awaited();
   if (receiving() || !awaited || awaited->length < memory::MutableText::kMappedFrom) return 0;
   const std::string_view come = input.substr(std::min(awaited->begin, input.size()));
-  if (come.size() > kMaxCopied) return 0;
+  if (come.size() > kReadAtOnce) return 0;
   begins_at_ = awaited->begin;
   missing_ = awaited->length + kLineEnd;
   texts_.push_back(memory::MutableText::to_fill(missing_));

@@ -18,6 +18,9 @@ namespace holdfast::resp {
 
 class LongArguments {
  public:
+  // An argument stays in the input, and is copied several times, if more of it than this has come. So no read takes more.
+  static constexpr size_t kReadAtOnce = size_t{1} << 20;
+
   // `input` is what the parser got last. Returns how many bytes at its end belong to the argument: they are copied, and
   // the caller drops them.
   size_t begin(const RequestParser& parser, std::string_view input);

@@ -45,7 +45,8 @@ net::Transfer RequestInput::receive(ClientSocket& socket, Link* link) {
     return received;
   }
   make_room();
-  const net::Transfer received = read({buffer_.get() + end_, capacity_ - end_});
+  const net::Transfer received =
+      read({buffer_.get() + end_, std::min(capacity_ - end_, resp::LongArguments::kReadAtOnce)});
   if (received.count == 0) return received;
   end_ += received.count;
   free_of_http_ = false;

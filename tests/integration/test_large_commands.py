@@ -274,6 +274,20 @@ def test_many_writes_in_one_unit_leave_room_for_the_aof_and_a_replica(space: Wor
         assert (client("DEBUG LOADAOF"), client("DEBUG DIGEST")) == ("OK", digest)
 
 
+def test_a_long_string_arrives_without_copies_after_a_medium_one(space: Workspace, containers: Containers) -> None:
+    primary = space.node("primary", NODE + "repl-diskless-sync-delay 0\n", prefix=containers.prefix)
+    replica = space.node("replica", NODE + f"replicaof 127.0.0.1 {primary.port}\n", prefix=containers.prefix)
+    with PlainClient(primary.port) as client, PlainClient(replica.port) as reader:
+        poll(lambda: "master_link_status:up" in reader("INFO replication"), 30, "the replica is in sync")
+        fill(client, "RPUSH k")
+        # This leaves an input buffer that can take much of the next string in one read.
+        assert [client("SET", "medium", bytes(3 * MB)), client("DEL medium"), client("WAIT 1 60000")] == ["OK", 1, 1]
+        replica.pause()
+        assert client("SET", "long", bytes(9 * MB)) == "OK"
+        replica.resume()
+        poll(lambda: reader("STRLEN long") == 9 * MB, 30, "the replica has the string")
+
+
 MOVE = ("local jobs = redis.call('ZRANGE', 'delayed', 0, ARGV[1] - 1) redis.call('ZREMRANGEBYRANK', 'delayed', 0, #jobs - 1) "
         "for i = 1, #jobs, 100 do redis.call('RPUSH', 'queue', unpack(jobs, i, i + 99)) end return #jobs")
 

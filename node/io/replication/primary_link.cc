@@ -78,7 +78,12 @@ struct PrimaryLink::Connection final : std::enable_shared_from_this<Connection>,
   }
 
   std::string_view unread() const { return {input.data() + begin, end - begin}; }
-  // Makes room after `end` for a read, and keeps the unread bytes.
+  // Returns the room for a read after `end`.
+  std::span<char> room() {
+    make_room();
+    return std::span(input).subspan(end, std::min(input.size() - end, resp::LongArguments::kReadAtOnce));
+  }
+  // Keeps the unread bytes.
   void make_room() {
     if (begin == end) {
       begin = end = 0;
@@ -440,9 +445,7 @@ void PrimaryLink::read(const std::shared_ptr<Connection>& connection) {
   resp::LongArguments& apart = connection->long_arguments;
   if (machine_.state() == LinkState::connected) connection->end -= apart.begin(parser_, connection->unread());
   const bool to_long = apart.receiving();
-  if (!to_long) connection->make_room();
-  const net::Transfer got =
-      connection->stream->read_some(to_long ? apart.room() : std::span(connection->input).subspan(connection->end));
+  const net::Transfer got = connection->stream->read_some(to_long ? apart.room() : connection->room());
   if (got.must_wait()) return connection->stream->wait_readable(got.status);
   if (got.is_over()) {
     // These may be the last writes of a primary that has died. pause_ended() executes them, and leads here again.
