@@ -86,6 +86,7 @@ bool ProxyLinks::apply_record(Call& call) {
       break;
     case Kind::site_state:
     case Kind::site_readiness:
+    case Kind::undelivered_keys:
     case Kind::site_entries:
     case Kind::site_snapshot:
     case Kind::list_positions:

@@ -18,19 +18,20 @@ struct StreamRecord {
     evaluated_script = 'E',  // the text of a script that a link has run
     loaded_script = 'L',     // the same for one from SCRIPT LOAD
     scripts_flushed = 'F',
-    handover = 'K',         // see DeferredReceipts
-    quiet = 'Q',            // see QuietPeriod
-    notification = 'N',     // a keyspace notification, which the AOF does not get
-    event_classes = 'C',    // the value of notify-keyspace-events for Holdfast 0.5.0, which the AOF does not get
-    setting_changes = 'G',  // see node/settings/setting_table.h
-    settings_table = 'H',   // the whole table, after a sync and in an AOF base that consists of commands
-    watches = 'V',          // see WatchMirror; the AOF does not get it
-    snapshot = 'S',         // the receipt table and the scripts, in a snapshot
-    site_state = 'T',       // see node/sites/state_record.h
-    site_readiness = 'B',   // see node/sites/readiness.h; the AOF does not get it
-    list_positions = 'P',   // see node/sites/lists/list_positions.h
-    site_entries = 'X',     // of the site tables, in an AOF base that consists of commands
-    site_snapshot = 'Y',    // the site state at the end of such a base
+    handover = 'K',          // see DeferredReceipts
+    quiet = 'Q',             // see QuietPeriod
+    notification = 'N',      // a keyspace notification, which the AOF does not get
+    event_classes = 'C',     // the value of notify-keyspace-events for Holdfast 0.5.0, which the AOF does not get
+    setting_changes = 'G',   // see node/settings/setting_table.h
+    settings_table = 'H',    // the whole table, after a sync and in an AOF base that consists of commands
+    watches = 'V',           // see WatchMirror; the AOF does not get it
+    snapshot = 'S',          // the receipt table and the scripts, in a snapshot
+    site_state = 'T',        // see node/sites/state_record.h
+    site_readiness = 'B',    // see node/sites/readiness.h; the AOF does not get it
+    undelivered_keys = 'D',  // see node/sites/undelivered_keys.h; the AOF does not get it
+    list_positions = 'P',    // see node/sites/lists/list_positions.h
+    site_entries = 'X',      // of the site tables, in an AOF base that consists of commands
+    site_snapshot = 'Y',     // the site state at the end of such a base
   };
   static constexpr std::string_view kTag{"\0HF", 3};
 

@@ -1,5 +1,8 @@
 #include "node/sites/key_filter.h"
 
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
 #include <algorithm>
 #include <bit>
 #include <utility>
@@ -18,10 +21,8 @@ uint64_t filter_bits(uint64_t hash) {
 KeyFilter::KeyFilter(size_t most_bytes)
     : word_count_(std::bit_floor(std::max<size_t>(most_bytes / sizeof(uint64_t), 1))) {}
 
-KeyFilter KeyFilter::of_all_keys() {
-  KeyFilter all(0);
-  all.words_ = {UINT64_MAX};
-  return all;
+uint64_t KeyFilter::hash_of(Key key) {
+  return XXH3_64bits_withSeed(key.name.data(), key.name.size(), static_cast<uint64_t>(key.db));
 }
 
 void KeyFilter::add_hash(uint64_t hash) {
@@ -50,6 +51,23 @@ bool KeyFilter::may_contain(Key key) const {
   const uint64_t hash = hash_of(key);
   if (words_.empty()) return std::ranges::count(listed_, hash) > 0;
   return (words_[hash & (word_count_ - 1)] & filter_bits(hash)) == filter_bits(hash);
+}
+
+void KeyFilter::put(std::string& to) const {
+  const std::vector<uint64_t>& words = words_.empty() ? listed_ : words_;
+  put_number(to, word_count_ * sizeof(uint64_t));
+  put_number(to, words.size());
+  for (const uint64_t word : words) put_word(to, word);
+}
+
+// A list is always shorter than the Bloom filter.
+KeyFilter KeyFilter::read(Decoder& from) {
+  KeyFilter filter(from.up_to(kMostBytes));
+  const size_t count = from.up_to(std::min(filter.word_count_, from.rest().size() / sizeof(uint64_t)));
+  std::vector<uint64_t>& words = count == filter.word_count_ ? filter.words_ : filter.listed_;
+  words.resize(count);
+  for (uint64_t& word : words) word = from.word();
+  return filter;
 }
 
 }  // namespace holdfast::node::sites

@@ -309,6 +309,12 @@ KeyEditor SiteMachine::open_editor(Key key) {
   return {site_.edits, key, site_.clock.now()};
 }
 
+void SiteMachine::end_transaction() {
+  if (std::optional<UndeliveredKeys>& keys = continuity_.undelivered; keys && keys->has_update()) [[unlikely]]
+    site_.env.share_undelivered_keys(keys->take_update());
+  site_.env.propagate(site_.record.finish(site_.state));
+}
+
 void SiteMachine::evict(Key key) {
   const bool is_outdated = continuity_.must_purge && continuity_.undelivered->outdated().may_contain(key);
   KeyEditor editor = open_editor(key);

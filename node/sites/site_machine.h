@@ -51,8 +51,13 @@ class SiteMachine {
   // Returns whether the message that was not taken has only waited for other sites' writes, which have now arrived.
   bool can_continue(ConnectionId connection) const;
   void disconnected(ConnectionId connection, std::string_view reason);
-  // The primary has pinged its replicas, or one has synced. Unlike the other events, this may occur at any time.
+  // The primary has pinged its replicas. Unlike the other events, this may occur at any time.
   void request_announcement() { announcement_requested_ = readiness_requested_ = true; }
+  // So may this one, which follows a replica's full or partial sync.
+  void replica_synced() {
+    request_announcement();
+    replica_has_synced_ = true;
+  }
 
   // --- Clients.
   DataAccess data_access() const;
@@ -79,7 +84,7 @@ class SiteMachine {
   bool frees_expired(bool memory_is_short) const;
   void free_expired(Key key);
   // Propagates the state record with which every transaction that changes data must end.
-  void end_transaction() { site_.env.propagate(site_.record.finish(site_.state)); }
+  void end_transaction();
   // Queues a publication for each peer that can take it now, and drops it for the others. This may occur at any time.
   void forward(const Publication& publication);
 
@@ -143,6 +148,7 @@ class SiteMachine {
   Eviction usual_eviction_ = continuity_.readiness.usual_eviction().value_or(site_.options.eviction);
   Instant readiness_announced_at_;
   bool announcement_requested_ = true, readiness_requested_ = true;
+  bool replica_has_synced_ = true;
   bool clients_have_written_ = false;
   bool started_without_peers_ = false;
   bool stopped_ = false;

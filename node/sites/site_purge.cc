@@ -1,5 +1,6 @@
 // The part of SiteMachine that decides which keys a cache removes after it has relinked.
 #include <optional>
+#include <utility>
 
 #include "node/sites/site_machine.h"
 
@@ -8,9 +9,13 @@ namespace holdfast::node::sites {
 void SiteMachine::track_undelivered_keys() {
   std::optional<UndeliveredKeys>& keys = continuity_.undelivered;
   if (continuity_.must_purge) return;
-  if (!site_.options.relinks() || !tracks_writes()) return keys.reset();
-  if (!keys) keys.emplace(site_.state, site_.options);
-  keys->poll(site_.state, site_.options, site_.store);
+  const bool is_wanted = site_.options.relinks() && tracks_writes();
+  if (is_wanted && !keys) keys.emplace(site_.state, site_.options);
+  if (!keys) return;
+  if (std::exchange(replica_has_synced_, false)) keys->share_again();
+  is_wanted ? keys->poll(site_.state, site_.options, site_.store) : keys->stop_sharing();
+  if (keys->has_update() && tracks_writes()) end_transaction();
+  if (!is_wanted) keys.reset();
 }
 
 void SiteMachine::prepare_purge(const Peer& donor) {
@@ -18,7 +23,11 @@ void SiteMachine::prepare_purge(const Peer& donor) {
   std::optional<UndeliveredKeys>& keys = continuity_.undelivered;
   continuity_.must_purge = donor.link->relinks && keys;
   if (!continuity_.must_purge) return keys.reset();
-  keys->take_data_of(donor.name, donor.link->theirs->incarnation, site_.state, site_.store);
+  if (keys->take_data_of(donor.name, donor.link->theirs->incarnation, site_.state, site_.store)) return;
+  site_.env.log(Notice::Level::warning,
+                fmt::format("This cache does not know all keys that were changed here while it was apart from site {}, "
+                            "as after a restart. It evicts those that it knows, and the others keep their old values",
+                            donor.name));
 }
 
 // The evictions must not fill the metadata, or the sites would forget each other again. Clients do not wait for room.

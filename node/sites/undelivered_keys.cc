@@ -11,9 +11,13 @@ namespace holdfast::node::sites {
 
 namespace {
 
+enum class Step : uint8_t { add_key, end_generation, replace, drop };
+
+void put_step(std::string& to, Step step) { put_number(to, static_cast<uint64_t>(step)); }
+
 size_t filter_bytes_for(const SiteOptions& options) {
-  constexpr size_t kSmallest = 1024, kLargest = size_t{32} << 20;
-  return std::clamp(options.metadata_limit / 4, kSmallest, kLargest);
+  constexpr size_t kSmallest = 1024;
+  return std::clamp(options.metadata_limit / 4, kSmallest, KeyFilter::kMostBytes);
 }
 
 // The state names only each site's latest primary.
@@ -50,22 +54,47 @@ bool may_have_own_change(KeyStore& key, const SiteState& state) {
 UndeliveredKeys::UndeliveredKeys(const SiteState& state, const SiteOptions& options)
     : filter_bytes_(filter_bytes_for(options)) {
   for (const std::string& peer : options.peers) {
-    if (state.standing_of(peer).forgotten) missed_by_.emplace(peer, KeyFilter::of_all_keys());
+    if (state.standing_of(peer).forgotten) missed_by_.emplace(peer, Missed{KeyFilter(filter_bytes_), false});
   }
 }
 
+void UndeliveredKeys::add(Key key) {
+  const uint64_t hash = KeyFilter::hash_of(key);
+  newer_.add_hash(hash);
+  if (!shared_) return;
+  put_step(update_, Step::add_key);
+  put_word(update_, hash);
+}
+
 void UndeliveredKeys::poll(const SiteState& state, const SiteOptions& options, SiteStore& store) {
-  const auto is_forgotten = [&](const std::string& peer) { return state.standing_of(peer).forgotten; };
-  if (std::ranges::any_of(options.peers, is_forgotten)) add_inherited(state, store);
+  std::vector<std::string> forgotten;
+  for (const std::string& peer : options.peers) {
+    if (state.standing_of(peer).forgotten) forgotten.push_back(peer);
+  }
+  if (forgotten.empty()) {
+    stop_sharing();
+  } else if (!copies_are_whole_) {
+    add_inherited(state, store);
+    share_all();
+  }
   if (!newer_since_) newer_since_ = state.round;
   if (state.round < *newer_since_ + kRoundsUntilDelivered) return;
-  filter_bytes_ = filter_bytes_for(options);
-  std::erase_if(missed_by_, [&](const auto& each) { return !is_forgotten(each.first); });
-  for (const std::string& peer : options.peers) {
-    if (is_forgotten(peer)) missed_by_.try_emplace(peer, filter_bytes_).first->second.add(older_);
-  }
-  older_ = std::exchange(newer_, KeyFilter(filter_bytes_));
+  end_generation(filter_bytes_for(options), forgotten);
   newer_since_ = state.round;
+  if (!shared_) return;
+  put_step(update_, Step::end_generation);
+  put_number(update_, filter_bytes_);
+  put_number(update_, forgotten.size());
+  for (const std::string& peer : forgotten) put_string(update_, peer);
+}
+
+void UndeliveredKeys::end_generation(size_t filter_bytes, const std::vector<std::string>& forgotten) {
+  filter_bytes_ = filter_bytes;
+  std::erase_if(missed_by_, [&](const auto& each) { return std::ranges::count(forgotten, each.first) == 0; });
+  for (const std::string& peer : forgotten)
+    missed_by_.try_emplace(peer, Missed{KeyFilter(filter_bytes_)}).first->second.keys.add(older_);
+  older_ = std::exchange(newer_, KeyFilter(filter_bytes_));
+  newer_since_.reset();
   inherits_ = false;
 }
 
@@ -77,12 +106,12 @@ void UndeliveredKeys::add_inherited(const SiteState& state, SiteStore& store) {
     keys.clear();
     cursor = store.scan_metadata(cursor, [&](Key key, std::string_view, bool) { keys.emplace_back(key); });
     for (const OwnedKey& key : keys) {
-      if (may_have_own_change(store.open(key), state)) older_.add(key);
+      if (may_have_own_change(store.open(key), state)) older_.add_hash(KeyFilter::hash_of(key));
     }
   } while (cursor != 0);
 }
 
-void UndeliveredKeys::take_data_of(std::string_view donor, uint64_t incarnation, const SiteState& state,
+bool UndeliveredKeys::take_data_of(std::string_view donor, uint64_t incarnation, const SiteState& state,
                                    SiteStore& store) {
   add_inherited(state, store);
   KeyFilter outdated(filter_bytes_);
@@ -91,18 +120,81 @@ void UndeliveredKeys::take_data_of(std::string_view donor, uint64_t incarnation,
   outdated.add(newer_);
   // A donor that has joined another site since has only what that one had.
   const bool has_joined = state.standing_of(donor).incarnation != incarnation;
+  bool is_complete = true;
   for (const auto& [peer, missed] : missed_by_) {
-    if (has_joined || peer == donor) outdated.add(missed);
+    if (!has_joined && peer != donor) continue;
+    outdated.add(missed.keys);
+    is_complete &= missed.is_complete;
   }
   older_ = std::move(outdated);
   newer_ = KeyFilter(filter_bytes_);
   newer_since_.reset();  // The donor's rounds have other numbers.
+  share_again();
+  return is_complete;
 }
 
 size_t UndeliveredKeys::bytes() const {
   size_t bytes = older_.bytes() + newer_.bytes();
-  for (const auto& [peer, missed] : missed_by_) bytes += missed.bytes();
+  for (const auto& [peer, missed] : missed_by_) bytes += missed.keys.bytes();
   return bytes;
+}
+
+// --- The replicas' copies.
+
+void UndeliveredKeys::share_all() {
+  shared_ = copies_are_whole_ = true;
+  put_step(update_, Step::replace);
+  put_number(update_, filter_bytes_);
+  older_.put(update_);
+  newer_.put(update_);
+  put_number(update_, missed_by_.size());
+  for (const auto& [peer, missed] : missed_by_) {
+    put_string(update_, peer);
+    missed.keys.put(update_);
+    put_number(update_, missed.is_complete);
+  }
+}
+
+UndeliveredKeys::UndeliveredKeys(Decoder& from)
+    : filter_bytes_(from.up_to(KeyFilter::kMostBytes)),
+      older_(KeyFilter::read(from)),
+      newer_(KeyFilter::read(from)),
+      inherits_(false),
+      shared_(true) {
+  for (uint64_t left = from.up_to(kMaxKnownSites); left > 0; --left) {
+    std::string peer = read_site_name(from);
+    missed_by_.emplace(std::move(peer), Missed{KeyFilter::read(from), from.flag()});
+  }
+}
+
+void UndeliveredKeys::stop_sharing() {
+  if (shared_) put_step(update_, Step::drop);
+  shared_ = copies_are_whole_ = false;
+}
+
+void UndeliveredKeys::apply_update(std::string_view update, std::optional<UndeliveredKeys>& copy) {
+  Decoder from(update);
+  while (from.has_more()) {
+    switch (static_cast<Step>(from.up_to(static_cast<uint64_t>(Step::drop)))) {
+      case Step::add_key:
+        if (const uint64_t hash = from.word(); copy) copy->newer_.add_hash(hash);
+        break;
+      case Step::end_generation: {
+        const size_t filter_bytes = from.up_to(KeyFilter::kMostBytes);
+        std::vector<std::string> forgotten(from.up_to(kMaxKnownSites));
+        for (std::string& peer : forgotten) peer = read_site_name(from);
+        if (copy) copy->end_generation(filter_bytes, forgotten);
+        break;
+      }
+      case Step::replace:
+        copy = UndeliveredKeys(from);
+        break;
+      case Step::drop:
+        copy.reset();
+        break;
+    }
+  }
+  if (!from.ok()) copy.reset();
 }
 
 }  // namespace holdfast::node::sites

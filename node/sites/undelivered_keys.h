@@ -2,15 +2,19 @@
 // take that peer's data, these keys are outdated in it.
 //
 // The metadata cannot tell this. It also has the peers' writes, and is pruned, and settles once a peer is forgotten.
+// From then on, a successor could not even estimate the keys, so the primary shares them with its replicas.
 #pragma once
 
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "node/sites/key_filter.h"
 #include "node/sites/site_state.h"
+#include "node/sites/site_store.h"
 
 namespace holdfast::node::sites {
 
@@ -25,24 +29,44 @@ class UndeliveredKeys {
   // Earlier changes are known only as far as the metadata shows them, which it does not for a forgotten peer.
   UndeliveredKeys(const SiteState& state, const SiteOptions& options);
 
-  void add(Key key) { newer_.add(key); }
+  void add(Key key);
   // Drops the keys that all members have, except for the forgotten peers.
   void poll(const SiteState& state, const SiteOptions& options, SiteStore& store);
 
-  // Determines outdated(), just before the data is replaced with that of this peer.
-  void take_data_of(std::string_view donor, uint64_t incarnation, const SiteState& state, SiteStore& store);
+  // Determines outdated(), just before the data is replaced with that of this peer. Returns false if some may be missing.
+  bool take_data_of(std::string_view donor, uint64_t incarnation, const SiteState& state, SiteStore& store);
   // Is valid until the next poll. The removals of these keys then count as undelivered changes.
   const KeyFilter& outdated() const { return older_; }
   size_t bytes() const;
 
+  // --- The replicas' copies. See docs/formats/site-state.md for the updates.
+  bool is_shared() const { return shared_; }
+  // Makes the next poll share everything again, because a replica may have no copy.
+  void share_again() { copies_are_whole_ = false; }
+  void stop_sharing();
+  bool has_update() const { return !update_.empty(); }
+  std::string take_update() { return std::exchange(update_, {}); }
+  // Creates, changes or drops a replica's copy. An update that is malformed drops it.
+  static void apply_update(std::string_view update, std::optional<UndeliveredKeys>& copy);
+
  private:
+  struct Missed {
+    KeyFilter keys;
+    bool is_complete = true;
+  };
+
+  explicit UndeliveredKeys(Decoder& from);
+  void share_all();
   void add_inherited(const SiteState& state, SiteStore& store);
+  void end_generation(size_t filter_bytes, const std::vector<std::string>& forgotten);
 
   size_t filter_bytes_;
   KeyFilter older_{filter_bytes_}, newer_{filter_bytes_};
   std::optional<Round> newer_since_;
   bool inherits_ = true;  // Changes from before this object may be undelivered, and have not been added.
-  std::map<std::string, KeyFilter, std::less<>> missed_by_;  // forgotten peers
+  std::map<std::string, Missed, std::less<>> missed_by_;  // forgotten peers
+  bool shared_ = false, copies_are_whole_ = false;
+  std::string update_;
 };
 
 }  // namespace holdfast::node::sites

@@ -70,6 +70,7 @@ class Subject final : private SiteEnvironment {
   void load(std::string_view record) {
     announced_ = parse_announcement(record);
     if (const auto readiness = parse_readiness(record)) continuity_.readiness.note(*readiness, now());
+    UndeliveredKeys::apply_update(record, undelivered_copy_);
     const std::pair before(state_, store_.metadata_bytes());
     if (apply_state_record(record, state_, store_)) {
       loaded_ = true;
@@ -101,6 +102,7 @@ class Subject final : private SiteEnvironment {
     const Result<> applied = apply_state_record(record, replica_state_, replica_store_);
     if (!loaded_) require(applied);
   }
+  void share_undelivered_keys(std::string_view) override {}
   Instant now() const override { return Instant() + elapsed_; }
   WallTime wall_now() const override { return from_unix_ms(1000) + elapsed_; }
   RandomSource& random() override { return random_; }
@@ -135,6 +137,7 @@ class Subject final : private SiteEnvironment {
   std::optional<WallTime> announced_;
   bool loaded_ = false;
   Continuity continuity_;
+  std::optional<UndeliveredKeys> undelivered_copy_;
   std::optional<SiteMachine> machine_;
 };
 

@@ -1,6 +1,7 @@
 """A site that is behind says so, a mistake at one site cannot damage another, and caches relink unattended."""
 
 import contextlib
+import shutil
 
 import pytest
 
@@ -8,6 +9,7 @@ from deployments import Refused, decoded
 from differential import Bare
 from harness import Server, Workspace, patience, poll
 from prometheus_server import fetch
+from releases import PREVIOUS, needs_previous
 from sites import AOF, CACHE, RDB, Site, Sites, call, pipeline
 
 pytestmark = pytest.mark.ours
@@ -151,3 +153,74 @@ def test_caches_relink_and_keep_the_invalidations_of_both_sides(space: Workspace
         sites.wait_settled()
         assert virginia("MGET", "paris", "virginia") == [None, None]
         assert len(virginia("KEYS", "paris:*")) > 4000
+
+
+def test_no_event_at_the_losing_cache_empties_the_other_and_its_nodes_pass_on_what_was_changed(space: Workspace) -> None:
+    def switch_to(index: int) -> None:
+        call(virginia.primary, "FAILOVER")
+        poll(lambda: virginia.primary is virginia.nodes[index], 60, "the replica has taken over", 0.05)
+        virginia.wait_whole()
+
+    sessions, deleted = [f"session:{index}" for index in range(100)], ["linked", "streamed", "handed over", "synced"]
+    with Sites(space, CACHE + "site-metadata-limit 1mb\nsite-start-timeout 100\n", paris="node", virginia="pair") as sites:
+        paris, virginia = sites.start()
+        sites.wait_merge_version(2)
+        pipeline(paris.entry, [("SET", key, "old", "EX", 3000) for key in sessions + deleted])
+        sites.wait_settled()
+        with sites.partition(paris):
+            virginia("DEL", "linked")
+            for site, other in (paris, virginia), (virginia, paris):
+                fill(site, f"{site.name}:{'long' * 100}", 3000, 1)
+                poll(lambda: site.peer(other)["member"] == 0, 60, f"{site} has forgotten its peer")
+            pipeline(virginia.entry, [("DEL", "streamed"), *(("EXPIRE", key, 6000) for key in sessions)])
+            switch_to(1)
+            virginia("DEL", "handed over")
+            virginia.nodes[0].kill()
+            shutil.rmtree(virginia.nodes[0].folder)
+            virginia.start_node(0, "--replicaof", "127.0.0.1", virginia.ports[1])
+            virginia.wait_whole()
+            assert pipeline(virginia.entry, [("DEL", "synced"), ("WAIT", 1, 0)]) == [1, 1]
+            virginia.nodes[1].kill()
+            call(virginia.nodes[0], "REPLICAOF", "NO", "ONE")
+        sites.wait_settled()
+        assert (paris("EXISTS", *sessions), paris("EXISTS", *deleted)) == (len(sessions), 0)
+        assert "does not know all keys" not in virginia.primary.log()
+
+
+@pytest.mark.parametrize("has_file", [True, False], ids=["with-a-file", "empty"])
+def test_a_restart_of_the_losing_cache_does_not_empty_the_other(space: Workspace, has_file: bool) -> None:
+    with Sites(space, CACHE + "site-start-timeout 100\n") as sites:
+        paris, virginia = sites.start()
+        sites.wait_merge_version(2)
+        paris("MSET", "untouched", "old", "deleted", "old")
+        sites.wait_settled()
+        with sites.partition(paris):
+            virginia("DEL", "deleted")
+            for site, other in (paris, virginia), (virginia, paris):
+                site("SITE", "FORGET", other.name)
+            poll(lambda: not virginia.info()["site_metadata_keys"], 60, "the deletion has settled", 0.05)
+            if has_file:
+                virginia("SAVE")
+            virginia.kill(lose_files=not has_file)
+            virginia.start()
+        sites.wait_settled()
+        assert paris("MGET", "untouched", "deleted") == ["old", "old"]
+        assert ("does not know all keys" in virginia.primary.log()) == has_file
+
+
+@needs_previous
+def test_a_replica_of_the_previous_release_follows_a_cache_that_has_forgotten_its_peer(space: Workspace) -> None:
+    with Sites(space, CACHE, paris="node", virginia="pair") as sites:
+        paris, virginia = sites.all
+        virginia.start_node(0, "--site-merge-version", 1)
+        virginia.start_node(1, kind=f"{PREVIOUS}/holdfast-node")
+        virginia.wait_whole()
+        paris.start()
+        sites.wait_settled()
+        virginia.wait_whole()
+        syncs = virginia.primary.info("stats")["sync_full"]
+        with sites.partition(paris):
+            virginia("SITE", "FORGET", "paris")
+            fill(virginia, "key", 1000, 1)
+            sites.wait_converged(virginia)
+            assert virginia.nodes[1].info("sites")["site_dataset"] and virginia.primary.info("stats")["sync_full"] == syncs

@@ -251,6 +251,8 @@ MUTATIONS = [
     Mutation("caches-stay-apart", SITES, SITE_VERDICT, "if (!(loses ? c.own_traits.relinks : peer_relinks))", "if (true)"),
     Mutation("relink-revives-keys", SITE_SCENARIOS, "node/sites/site_purge.cc", "donor.link->relinks && keys;", "false;"),
     Mutation("relink-purges-refreshed-keys", SITE_SCENARIOS, SITE_MACHINE, "if (!continuity_.undelivered || ", "if (true || "),
+    Mutation("failover-loses-changed-keys", SITE_SCENARIOS, SITE_MACHINE,
+             "site_.env.share_undelivered_keys(keys->take_update());", "keys->take_update();"),
     Mutation("relayed-catch-up-ends-early", SITE_SCENARIOS, "node/sites/handshake.cc",
              "peer.link->relayed.set_", "(peer.link->relayed = {}).set_"),
     Mutation("time-is-not-announced", SITE_SCENARIOS, SITE_MACHINE, "  announce_time();", ""),

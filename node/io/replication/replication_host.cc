@@ -324,11 +324,11 @@ void ReplicationHostDriver::pause_writes(std::optional<Instant> until) {
 void ReplicationHostDriver::replica_synced() {
   if (LinkControl* links = node_->links()) links->replica_synced();
   if (SettingsControl* settings = node_->settings()) settings->replica_synced();
-  if (on_ping_or_sync_) on_ping_or_sync_();
+  if (on_ping_or_sync_) on_ping_or_sync_(true);
 }
 
 void ReplicationHostDriver::replicas_pinged() {
-  if (on_ping_or_sync_) on_ping_or_sync_();
+  if (on_ping_or_sync_) on_ping_or_sync_(false);
 }
 
 void ReplicationHostDriver::before_drain() {

@@ -33,7 +33,7 @@ class ReplicationHostDriver final : public ReplicationHost {
   void on_role_change(std::function<void(bool replica)> callback) { on_role_change_ = std::move(callback); }
   void on_site_start(std::function<void(bool complete)> callback) { on_site_start_ = std::move(callback); }
   void on_site_stop(std::function<void()> callback) { on_site_stop_ = std::move(callback); }
-  void on_ping_or_sync(std::function<void()> callback) { on_ping_or_sync_ = std::move(callback); }
+  void on_ping_or_sync(std::function<void(bool synced)> callback) { on_ping_or_sync_ = std::move(callback); }
   void on_primary_change(std::function<void(const std::optional<Endpoint>&)> callback) {
     on_primary_change_ = std::move(callback);
   }
@@ -117,7 +117,8 @@ class ReplicationHostDriver final : public ReplicationHost {
   Node* node_ = nullptr;
   PersistenceDriver* persistence_ = nullptr;
   SnapshotRunner* snapshots_ = nullptr;
-  std::function<void()> on_identity_change_, on_site_stop_, on_ping_or_sync_;
+  std::function<void()> on_identity_change_, on_site_stop_;
+  std::function<void(bool synced)> on_ping_or_sync_;
   std::function<void(bool)> on_role_change_, on_site_start_;
   std::function<void(const std::optional<Endpoint>&)> on_primary_change_;
   std::function<void()> load_;  // to be begun

@@ -71,9 +71,9 @@ SiteDriver::SiteDriver(const Parts& parts)
           [this](Instant until) { return may_propagate() && run_as_task([&] { return recorder_.slice(until); }); })),
       timer_(parts.server.io()) {
   node_.site().control = this;
-  parts.host.on_ping_or_sync([this] {
+  parts.host.on_ping_or_sync([this](bool synced) {
     if (machine_ == nullptr) return;
-    machine_->request_announcement();
+    synced ? machine_->replica_synced() : machine_->request_announcement();
     wake();
   });
 }
@@ -194,6 +194,7 @@ void SiteDriver::update_machine() {
   if (machine_ != nullptr) return machine_->configure(applied_);
   sites::Takeover takeover = group_.take_over();
   if (std::exchange(detached_, false)) takeover = sites::Takeover::detached;
+  if (auto copy = std::exchange(dataset_.undelivered_copy(), std::nullopt)) continuity_.undelivered = std::move(copy);
   sites::SiteEnvironment& environment = *this;
   machine_ = std::make_unique<sites::SiteMachine>(applied_, environment, dataset_.store(), dataset_.state(), takeover);
   dataset_.set_machine(machine_.get());
@@ -246,7 +247,9 @@ void SiteDriver::promoted() {
 void SiteDriver::demoted() {
   stop();
   detached_ = must_propagate_drop_ = continuity_.must_purge = false;
-  continuity_.undelivered.reset();
+  // The node may become the primary again before it has heard from another.
+  if (auto keys = std::exchange(continuity_.undelivered, std::nullopt); keys && keys->is_shared())
+    dataset_.undelivered_copy() = std::move(keys);
 }
 
 void SiteDriver::sync_installed(const Result<>& result) {
@@ -339,6 +342,13 @@ void SiteDriver::log(Notice::Level level, std::string_view line) {
 void SiteDriver::propagate(std::string_view record) {
   dataset_.propagate(record);
   parts_.server.request_turn_end();
+}
+
+void SiteDriver::share_undelivered_keys(std::string_view update) {
+  if (!node_.effects().wanted()) return;
+  std::string record = StreamRecord::begin(StreamRecord::Kind::undelivered_keys);
+  const std::string_view ping[] = {"PING", record.append(update)};
+  node_.effects().push_remark({Effect::kNoDb, ping});
 }
 
 // A merge may evict keys, and must not do so to make room for its own packet.

@@ -117,6 +117,7 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   bool replicas_have_site_name() const override { return group_.replicas_have_site_name(); }
   bool repeats_writes() const override { return group_.repeats_writes(); }
   void propagate(std::string_view record) override;
+  void share_undelivered_keys(std::string_view update) override;
   int64_t request_durability() override { return group_.request_durability(); }
   sites::Durability durability(int64_t offset) const override { return group_.durability(offset); }
   bool begin_merge() override;

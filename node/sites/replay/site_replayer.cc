@@ -60,6 +60,12 @@ bool SiteReplayer::apply_record(Call& call) {
     call.reply.ok();
     return true;
   }
+  if (record->kind == RecordKind::undelivered_keys) {
+    if (call.origin == Origin::primary) sites::UndeliveredKeys::apply_update(record->body, dataset_.undelivered_copy());
+    call.monitored = true;
+    call.reply.ok();
+    return true;
+  }
   if (record->kind != RecordKind::site_state && record->kind != RecordKind::list_positions) return false;
   call.monitored = true;
   if (const auto time =

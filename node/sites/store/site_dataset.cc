@@ -153,6 +153,7 @@ void SiteDataset::state_changed() {
   node_.keys().set_expiry_guard(exists ? this : nullptr);
   ZsetObject::hide_form(exists);
   positions().set_active(exists);
+  undelivered_copy_.reset();
 }
 
 void SiteDataset::drop() { loaded({}); }
@@ -161,6 +162,7 @@ void SiteDataset::loaded(sites::SiteState state) {
   state_ = std::move(state);
   expiry_clock_ = {};
   announced_time_ = {};
+  undelivered_copy_.reset();
   if (state_.exists()) {
     node_.keys().open_site_tables();
   } else {
@@ -190,7 +192,8 @@ size_t SiteDataset::metadata_bytes() const { return parts_ == nullptr ? 0 : part
 
 size_t SiteDataset::uncounted_bytes() const {
   const size_t metadata = parts_ == nullptr ? 0 : parts_->store.metadata().bytes();
-  return metadata + buffer_bytes_ + (machine_ == nullptr ? 0 : machine_->outbox_bytes());
+  const size_t undelivered = undelivered_copy_ ? undelivered_copy_->bytes() : 0;
+  return metadata + undelivered + buffer_bytes_ + (machine_ == nullptr ? 0 : machine_->outbox_bytes());
 }
 
 // While the primary compares itself with its peers, a write would turn an automatic sync into a divergence.

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "node/engine/site_data.h"
@@ -11,6 +12,7 @@
 #include "node/sites/site_store.h"
 #include "node/sites/store/expiry_clock.h"
 #include "node/sites/time_estimate.h"
+#include "node/sites/undelivered_keys.h"
 
 namespace holdfast::node::sites {
 class SiteMachine;
@@ -43,6 +45,8 @@ class SiteDataset final : public SiteData, private ExpiryGuard {
   // Returns the time that the site's primaries have announced since the data was loaded.
   const sites::TimeEstimate& announced_time() const { return announced_time_; }
   void time_announced(WallTime time);
+  // Returns a replica's copy of what its primary shares. It is dropped with the data or the site state.
+  std::optional<sites::UndeliveredKeys>& undelivered_copy() { return undelivered_copy_; }
 
   // --- For SiteEnvironment.
   // Adds a state record to the effects. It is flushed immediately unless the effects are held.
@@ -94,6 +98,7 @@ class SiteDataset final : public SiteData, private ExpiryGuard {
   sites::SiteState state_;
   ExpiryClock expiry_clock_;
   sites::TimeEstimate announced_time_;
+  std::optional<sites::UndeliveredKeys> undelivered_copy_;
   sites::SiteMachine* machine_ = nullptr;
   std::unique_ptr<Parts> parts_;
   size_t buffer_bytes_ = 0;

@@ -59,6 +59,7 @@ Result<> Dataset::apply(const Transaction& transaction) {
   for (const auto& [key, value] : transaction.values) {
     value ? void(store.values.insert_or_assign(key, *value)) : void(store.values.erase(key));
   }
+  UndeliveredKeys::apply_update(transaction.undelivered_keys, undelivered_copy);
   writes = transaction.writes;
   written_blindly = transaction.written_blindly;
   return {};
@@ -69,6 +70,7 @@ Primary::Primary(World& world, int site, Dataset dataset)
       site(site),
       label(fmt::format("{}{}", site_name(site), ++world.outcome.starts)),
       data(std::move(dataset)) {
+  continuity_.undelivered = std::exchange(data.undelivered_copy, std::nullopt);
   if (auto heard = std::exchange(world.sites[site].heard_readiness, std::nullopt))
     continuity_.readiness.note(std::move(*heard), world.now());
 }
@@ -161,7 +163,8 @@ void Primary::flush() {
   notice_changes();
   if (records_.empty() && data.store.changed.empty()) return;
   if (records_.empty() && data.state.exists()) world.fail("{} changes data without a state record", label);
-  Transaction transaction{std::exchange(records_, {}), {}, data.writes, data.written_blindly};
+  Transaction transaction{
+      std::exchange(records_, {}), {}, data.writes, data.written_blindly, std::exchange(undelivered_keys_, {})};
   for (const OwnedKey& key : std::exchange(data.store.changed, {})) {
     const StoredValue* value = data.store.find(key);
     transaction.values.emplace_back(key, value != nullptr ? std::optional(*value) : std::nullopt);

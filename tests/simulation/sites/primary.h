@@ -24,6 +24,7 @@ struct Transaction {
   std::vector<std::pair<OwnedKey, std::optional<StoredValue>>> values;
   Writes writes;
   bool written_blindly = false;
+  std::string undelivered_keys;
 };
 
 // What a node or a backup contains.
@@ -32,6 +33,7 @@ struct Dataset {
   SiteState state;
   Writes writes;
   bool written_blindly = false;  // A primary has accepted a write before its first round, and no round has begun since.
+  std::optional<UndeliveredKeys> undelivered_copy;
 
   Result<> apply(const Transaction& transaction);
 };
@@ -98,6 +100,7 @@ class Primary : public SiteEnvironment {
   RandomSource& random() final;
   void log(Notice::Level level, std::string_view line) final;
   void propagate(std::string_view record) final { records_.emplace_back(record); }
+  void share_undelivered_keys(std::string_view update) final { undelivered_keys_ += update; }
   bool begin_merge() final;
   void end_merge() final;
   void announce_time(WallTime time) final;
@@ -149,6 +152,7 @@ class Primary : public SiteEnvironment {
 
   Continuity continuity_;
   std::vector<std::string> records_;
+  std::string undelivered_keys_;
   Writes own_writes_;
   int depth_ = 0;
   MetadataSweep sweep_;

@@ -280,36 +280,76 @@ TEST(SitesScenario, ARelinkSparesTheKeysThatTheLoserHasOnlyMergedOrRefreshed) {
 }
 
 TEST(SitesScenario, ARelinkSparesWhatTheWinnerGotWhileAThirdSiteWasForgotten) {
-  play_linked({.sites = 3, .cache = true}, [](Scenario& s) {
-    make_relinking(s);
-    isolate(s, c);
-    s.pass(Seconds(3));
-    s.expect(s.machine(a).forget("c").has_value());
-    s.set(b, "active", kSession);
-    s.set(b, "old", kDeleted);
-    s.advance_to(s.state(a).round + 12);
-    s.partition(a, b);
-    Command(s.at(b), kDeleted).remove();
-    write_for_long(s, {a, b});
-    s.heal();
-    isolate(s, c);
-    s.run_until([&] { return s.both_are(PeerState::linked); });
-    s.settle();
-    s.expect(s.get(a, kSession) == "active" && s.get(a, kDeleted) == "missing");
-  });
+  for (const bool fails_over : {false, true}) {
+    play_linked({.sites = 3, .cache = true}, [&](Scenario& s) {
+      make_relinking(s);
+      isolate(s, c);
+      s.pass(Seconds(3));
+      s.expect(s.machine(a).forget("c").has_value());
+      s.set(b, "active", kSession);
+      s.set(b, "old", kDeleted);
+      s.advance_to(s.state(a).round + 12);
+      s.partition(a, b);
+      Command(s.at(b), kDeleted).remove();
+      s.turn();
+      if (fails_over) s.promote_replica(b, Takeover::complete);
+      write_for_long(s, {a, b});
+      s.heal();
+      isolate(s, c);
+      s.run_until([&] { return s.both_are(PeerState::linked); });
+      s.settle();
+      s.expect(s.get(a, kSession) == "active" && s.get(a, kDeleted) == "missing");
+    });
+  }
 }
 
-TEST(SitesScenario, AFailoverOfTheLosingCacheRevivesNoKey) {
+constexpr Key kUntouched{1, "untouched"}, kDeletedLater{1, "deleted later"}, kDeletedLast{1, "deleted last"};
+
+// Site b deletes one key before the sites forget each other, and one afterwards. Both deletions have settled.
+void drift_apart(Scenario& s) {
+  make_relinking(s);
+  for (const Key key : {kUntouched, kSession, kDeleted, kDeletedLater, kDeletedLast}) s.set(a, "old", key);
+  expire(s, a, kSession, Seconds(9000));
+  s.settle();
+  s.partition(a, b);
+  Command(s.at(b), kDeleted).remove();
+  s.pass(Seconds(3));
+  s.expect(s.machine(a).forget("b") && s.machine(b).forget("a"));
+  s.pass(Seconds(3));
+  Command(s.at(b), kDeletedLater).remove();
+  s.run_until([&] { return s.at(b).replica.store.metadata_bytes() == 0 && s.at(b).data.store.metadata_bytes() == 0; });
+}
+
+TEST(SitesScenario, FailoversOfTheLosingCacheReviveNoKeyAndEvictNoOther) {
+  for (const Takeover takeover : {Takeover::complete, Takeover::incomplete}) {
+    play_linked({.cache = true}, [&](Scenario& s) {
+      drift_apart(s);
+      s.promote_replica(b, takeover);
+      s.turn();
+      s.at(b).replica.undelivered_copy.reset();
+      s.machine(b).replica_synced();
+      s.turn();
+      // The replica gets these two writes, and nothing that follows them.
+      expire(s, b, kSession, Seconds(9900));
+      Command(s.at(b), kDeletedLast).remove();
+      s.at(b).replicate();
+      s.promote_replica(b, takeover);
+      s.settle();
+      s.expect(s.outcome.joins == 0 && s.get(a, kUntouched) == "old" && s.get(a, kSession) == "old");
+      for (const Key key : {kDeleted, kDeletedLater, kDeletedLast}) s.expect(s.get(a, key) == "missing");
+      s.expect(!s.at(a).replica.undelivered_copy && !s.at(b).replica.undelivered_copy);
+    });
+  }
+}
+
+TEST(SitesScenario, ARestartOfTheLosingCacheEvictsOnlyTheKeysThatItStillKnows) {
   play_linked({.cache = true}, [](Scenario& s) {
-    make_relinking(s);
-    s.set(a, "old");
+    drift_apart(s);
+    Command(s.at(b), kDeletedLast).remove();
+    s.restart(b, s.at(b).data);
     s.settle();
-    s.partition(a, b);
-    Command(s.at(b), kKey).remove();
-    write_for_long(s, {a, b});
-    s.promote_replica(b, Takeover::incomplete);
-    s.settle();
-    s.expect(s.outcome.joins == 0 && s.get(a) == "missing");
+    s.expect(s.outcome.joins == 0 && s.get(a, kUntouched) == "old" && s.get(a, kDeleted) == "old");
+    s.expect(s.get(a, kDeletedLast) == "missing");
   });
 }
 
