@@ -202,7 +202,7 @@ MUTATIONS = [
     Mutation("write-does-not-cancel-an-eviction", SITES, KEY_MERGE, "return written_cells > ended_cells;", "return false;"),
     Mutation("old-values-are-not-restored", SITES, KEY_MERGE, "if (merge.evicts && merge.restores) restore_old_values();", ""),
     Mutation("old-put-outlives-its-removal", SITE_SCENARIOS, KEY_EDITOR, "kRoundsOnTheWay = 3;", "kRoundsOnTheWay = 30;"),
-    Mutation("restoration-undoes-a-removal", SITE_SCENARIOS, CELL_MERGE, "if (put.restores() || put.stamp", "if (true || put.stamp"),
+    Mutation("restoration-undoes-a-removal", SITE_SCENARIOS, CELL_MERGE, "if (put.restores() || !is_news", "if (true || !is_news"),
     # Survivors prune their metadata, and nothing that they have removed returns.
     Mutation("survivor-never-prunes", SITE_SCENARIOS, PRUNING, "prunes ? Verdict::prune : Verdict::keep", "Verdict::keep"),
     Mutation("old-removals-are-pruned", SITES, PRUNING, "metadata.born < site_.edits.stall.began", "false"),
