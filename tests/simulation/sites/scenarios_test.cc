@@ -7,6 +7,16 @@
 namespace holdfast::simulation::sites {
 namespace {
 
+void play_in_both_versions(const Settings& settings, const std::function<void(Scenario&)>& script) {
+  for (const int version : {1, 2}) {
+    play_linked(settings, [&](Scenario& s) {
+      s.configure([&](SiteOptions& options) { options.merge_version = version; });
+      s.settle();
+      script(s);
+    });
+  }
+}
+
 TEST(SitesScenario, TheLargestSiteFoundsOnceAllAreReachableAndReady) {
   play({.sites = 3, .cache = true}, [](Scenario& s) {
     s.set(a, "smaller");
@@ -275,23 +285,24 @@ TEST(SitesScenario, ACrashDoesNotLeaveHalfOfADelete) {
 
 TEST(SitesScenario, ADividedKeyDoesNotBringBackAnExpiredValue) {
   for (const int sender : {a, c}) {
-    play_linked({.sites = 3, .faults = Faults::network, .whole_batches = false, .window = 1}, [&](Scenario& s) {
-      s.configure([](SiteOptions& options) { options.packet_bytes = 1; });
-      const auto create = [&](const std::string& value, std::optional<Millis> lifetime) {
-        Command command(s.at(a), kKey);
-        command.open(CellType::hash);
-        command.put(kField, value);
-        command.expire(lifetime);
-      };
-      s.paths[b][a] = s.paths[b][c] = Path::blocked;  // This stalls the rounds, so the first value does not settle.
-      s.paths[sender == a ? c : a][b] = Path::blocked;
-      create("old", Millis(2000));
-      s.run_until([&] { return s.get(b) == "old"; });
-      s.pass(Millis(2100));
-      create("new", std::nullopt);
-      s.run_until([&] { return s.get(b) != "missing"; });
-      s.expect(s.get(b) == "new");
-    });
+    play_in_both_versions(
+        {.sites = 3, .faults = Faults::network, .whole_batches = false, .window = 1}, [&](Scenario& s) {
+          s.configure([](SiteOptions& options) { options.packet_bytes = 1; });
+          const auto create = [&](const std::string& value, std::optional<Millis> lifetime) {
+            Command command(s.at(a), kKey);
+            command.open(CellType::hash);
+            command.put(kField, value);
+            command.expire(lifetime);
+          };
+          s.paths[b][a] = s.paths[b][c] = Path::blocked;  // This stalls the rounds, so the first value does not settle.
+          s.paths[sender == a ? c : a][b] = Path::blocked;
+          create("old", Millis(2000));
+          s.run_until([&] { return s.get(b) == "old"; });
+          s.pass(Millis(2100));
+          create("new", std::nullopt);
+          s.run_until([&] { return s.get(b) != "missing"; });
+          s.expect(s.get(b) == "new");
+        });
   }
 }
 
@@ -330,7 +341,7 @@ TEST(SitesScenario, AnOldPacketClosesTheSiteLinkUnlessALaterReportHasArrived) {
 // The losing write has the higher round, so for one round the winner's stamp has been dropped but the loser's has not.
 TEST(SitesScenario, APacketThatAThirdSiteHasOvertakenIsSkipped) {
   for (Round delay = kRoundsKept - 2; delay <= kRoundsKept; ++delay) {
-    play_linked({.sites = 3, .faults = Faults::network}, [&](Scenario& s) {
+    play_in_both_versions({.sites = 3, .faults = Faults::network}, [&](Scenario& s) {
       s.set(a, "old");
       s.settle();
       s.pass(Seconds(1));
