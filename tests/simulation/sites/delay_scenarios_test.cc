@@ -136,6 +136,23 @@ TEST(SitesScenario, ASiteReportsItsOwnFutureTimeAfterAllClocksWereCorrected) {
   });
 }
 
+// After its restart, the site no longer knows that its clock has stepped back, so it holds the peer's later write.
+TEST(SitesScenario, ASiteWithAFutureTimeDoesNotBlameItsPeer) {
+  play_linked({.faults = Faults::failovers}, [](Scenario& s) {
+    s.sites[a].skew = s.sites[b].skew = Seconds(40);
+    s.pass(Seconds(3));
+    s.set(a, "shared");
+    s.pass(Seconds(3));
+    s.set(b, "waiting");
+    s.sites[a].skew = s.sites[b].skew = {};
+    s.sites[a].announced_time = {};
+    s.restart(a, s.at(a).replica);
+    s.pass(Seconds(3));
+    s.expect(s.get(a) == "shared" && s.says(a, b, "writes from the future"));
+    s.pass(Seconds(40));
+  });
+}
+
 TEST(SitesScenario, AClockThatStepsBackDoesNotStopIncomingWrites) {
   play_linked({.faults = Faults::network}, [](Scenario& s) {
     s.pass(Seconds(2));

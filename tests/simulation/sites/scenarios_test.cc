@@ -7,10 +7,12 @@
 namespace holdfast::simulation::sites {
 namespace {
 
+// In version 1, the script begins once no metadata of version 2 is left.
 void play_in_both_versions(const Settings& settings, const std::function<void(Scenario&)>& script) {
   for (const int version : {1, 2}) {
     play_linked(settings, [&](Scenario& s) {
       s.configure([&](SiteOptions& options) { options.merge_version = version; });
+      s.run_until([&] { return s.state(a).needs_version_2() == (version == 2); });
       s.settle();
       script(s);
     });
@@ -296,9 +298,9 @@ TEST(SitesScenario, ADividedKeyDoesNotBringBackAnExpiredValue) {
           };
           s.paths[b][a] = s.paths[b][c] = Path::blocked;  // This stalls the rounds, so the first value does not settle.
           s.paths[sender == a ? c : a][b] = Path::blocked;
-          create("old", Millis(2000));
+          create("old", Mesh::kLongestSilence + Seconds(2));
           s.run_until([&] { return s.get(b) == "old"; });
-          s.pass(Millis(2100));
+          s.run_until([&] { return s.get(b) == "missing"; });
           create("new", std::nullopt);
           s.run_until([&] { return s.get(b) != "missing"; });
           s.expect(s.get(b) == "new");
@@ -352,6 +354,7 @@ TEST(SitesScenario, APacketThatAThirdSiteHasOvertakenIsSkipped) {
       s.run_for(Millis(1));
       s.set(b, "winner");
       const Round round = s.state(a).round;
+      s.expect(round > s.state(b).round);  // The winner settles before the loser.
       s.run_until([&] {
         increment(s.at(c));
         return s.state(b).highest_round >= round + delay;
