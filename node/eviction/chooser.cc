@@ -19,6 +19,7 @@ std::optional<EvictionChooser::Victim> EvictionChooser::choose(const Keyspace& k
   policy_ = policy;
   if (policy == EvictionPolicy::noeviction) return std::nullopt;
   if (by_chance(policy)) return choose_by_chance(keys, random);
+  // There are at most two rounds: the first empties the pool, so the second takes a key that it has just sampled.
   while (fill(keys, samples, now_ms, random)) {
     while (auto best = pool_.take()) {
       // The key may have been deleted, or lost its expiry, since it was sampled.
@@ -40,11 +41,11 @@ bool EvictionChooser::fill(const Keyspace& keys, int samples, int64_t now_ms, Ra
   bool any = false;
   int db = 0;
   const auto offer = [&](const Entry& entry) {
+    any = true;
     pool_.offer(eviction_score(policy_, entry, now_ms, keys.access_rules().decay_minutes), db, entry.key());
   };
   for (; db < keys.database_count(); ++db) {
     if (eligible(keys, db, policy_) == 0) continue;
-    any = true;
     keys.sample(db, static_cast<size_t>(std::max(samples, 1)), only_volatile(policy_), random, std::ref(offer));
   }
   return any;

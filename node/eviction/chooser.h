@@ -28,6 +28,7 @@ class EvictionChooser {
                                RandomSource& random);
 
  private:
+  // Offers a sample to the pool. Returns false if the sample is empty.
   bool fill(const Keyspace& keys, int samples, int64_t now_ms, RandomSource& random);
   std::optional<Victim> choose_by_chance(const Keyspace& keys, RandomSource& random);
 

@@ -449,17 +449,20 @@ uint64_t Dict::next_expiring_part(uint64_t position) const {
 
 void Dict::sample(RandomSource& source, size_t count, bool expiring_only,
                   const std::function<void(Entry&)>& visit) const {
-  if ((expiring_only ? expiring_ : size_) == 0) return;
+  count = std::min(count, expiring_only ? expiring_ : size_);
+  if (count == 0) return;
   uint64_t position = random_position(source, expiring_only);
   // Start at a random slot: otherwise entries in the last slots would be visited less often.
   auto slot = static_cast<unsigned>(source.below(Bucket::kSlots));
   std::array<Entry*, Bucket::kSlots> found;
-  for (size_t left = segments_ + 1; left > 0 && count > 0; --left) {
+  // The walk ends with the part of the first segment that it has skipped.
+  for (size_t step = 0; step <= segments_ && count > 0; ++step, slot = 0) {
     if (expiring_only) position = next_expiring_part(position);
     const Ref ref = ref_at(position);
     const unsigned depth = depth_of(ref);
     const BucketRange range = buckets_of(ref);
-    unsigned index = range.home(place_at(position, depth));
+    // Later segments are read whole, because an entry can overflow from the last bucket into the first.
+    unsigned index = step == 0 ? range.home(place_at(position, depth)) : 0;
     if (expiring_only && segment_of(ref)->expiring() == 0) index = range.count;
     for (; index < range.count && count > 0; ++index, slot = 0) {
       size_t here = 0;

@@ -191,7 +191,7 @@ class Dict {
 
   // Returns a random entry, each with about the same probability; null if the table is empty.
   Entry* random(RandomSource& source) const;
-  // Visits `count` entries from a random place on, or all if there are fewer. `visit` must not change the table. With
+  // Visits `count` distinct entries from a random place on, or all if there are fewer. `visit` must not change the table. With
   // `expiring_only`, entries behind a long gap without an expiry are visited more often.
   void sample(RandomSource& source, size_t count, bool expiring_only, const std::function<void(Entry&)>& visit) const;
   // Visits the entries of the cursor's bucket and returns the next cursor, 0 after the last. `visit` must not change

@@ -52,6 +52,20 @@ TEST_F(Chooser, NoevictionChoosesNothing) {
   EXPECT_FALSE(choose(Policy::noeviction));
 }
 
+TEST_F(Chooser, VolatilePoliciesFindTheLastKeyWithAnExpiry) {
+  constexpr int kKeys = 5000;
+  at(kStart);
+  for (int i = 0; i < kKeys; ++i) keys.set(0, name(i), Value::integer(1));
+  for (const Policy policy :
+       {Policy::volatile_random, Policy::volatile_lru, Policy::volatile_lfu, Policy::volatile_ttl}) {
+    for (int i = 0; i < kKeys; ++i) {
+      keys.set(0, name(i), Value::integer(1), from_unix_ms(kStart + 1000));
+      ASSERT_EQ(evict(policy, 2), std::set{i});
+      keys.set(0, name(i), Value::integer(1));
+    }
+  }
+}
+
 TEST_F(Chooser, AnEmptyKeyspaceHasNoVictim) {
   for (const Policy policy :
        {Policy::allkeys_lru, Policy::allkeys_random, Policy::volatile_ttl, Policy::volatile_random}) {

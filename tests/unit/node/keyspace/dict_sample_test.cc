@@ -75,6 +75,35 @@ TEST_F(DictSample, FindsTheFewThatExpireAmongMany) {
   EXPECT_EQ(seen, (std::set<std::string>{"rare0", "rare1", "rare2"}));
 }
 
+// Some entries have overflowed from their segment's last bucket into its first, which is before their own position.
+TEST_F(DictSample, FindsTheOnlyKeyThatExpiresWhereverItIsStored) {
+  for (const bool by_slot : {false, true}) {
+    dict = Dict(HashSeed{11, 22, by_slot});
+    for (int i = 0; i < 6000; ++i) {
+      put("key" + std::to_string(i), false);
+      if (i % 1000 != 999) continue;
+      for (int only = 0; only <= i; ++only) {
+        const std::string key = "key" + std::to_string(only);
+        dict.set_expiry(dict.locate(key), int64_t{1'800'000'000'000});
+        ASSERT_EQ(sample(1, true), std::vector{key}) << "among " << dict.size();
+        dict.set_expiry(dict.locate(key), Entry::kNoExpiry);
+      }
+    }
+  }
+}
+
+TEST_F(DictSample, VisitsEachKeyOnceIfThereAreFewerThanAskedFor) {
+  for (int i = 0; i < 3000; ++i) {
+    put("key" + std::to_string(i), i % 50 == 0);
+    if (i % 100 != 0) continue;
+    for (const bool expiring_only : {false, true}) {
+      const std::vector<std::string> keys = sample(10'000, expiring_only);
+      ASSERT_EQ(keys.size(), expiring_only ? dict.expiring() : dict.size());
+      ASSERT_EQ(std::set(keys.begin(), keys.end()).size(), keys.size());
+    }
+  }
+}
+
 TEST_F(DictSample, FollowsExpiriesThatComeAndGo) {
   for (int i = 0; i < 1000; ++i) put("key" + std::to_string(i), true);
   for (int i = 0; i < 1000; ++i) {
