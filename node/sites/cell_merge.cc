@@ -38,13 +38,23 @@ bool has_new_floor(const CellMetadata& ahead, const CellMetadata& behind, const 
 bool has_other_write(const CellMetadata& ahead, const CellMetadata& behind, const MergeInput& input) {
   const auto is_other_write = [&](const Put& put) {
     if (put.restores() || !is_news(put, behind, input)) return false;
+    const bool is_last =
+        std::ranges::none_of(behind.ended, [&](const Put& other) { return !other.implied && other.stamp > put.stamp; });
+    // The end of a known put matters only if the restoration may repeat that put.
+    if (!is_unseen(put, behind, input)) return put.fate == Fate::removed && is_last;
     if (put.fate != Fate::evicted) return true;
-    if (put.removes || !is_unseen(put, behind, input)) return false;
-    const auto is_later = [&](const Put& other) { return !other.implied && other.stamp > put.stamp; };
-    return input.type <= CellType::json || (ahead.put && std::ranges::none_of(behind.ended, is_later));
+    return !put.removes && (input.type <= CellType::json || (ahead.put && is_last));
   };
   return has_new_floor(ahead, behind, input) || (ahead.put && is_other_write(*ahead.put)) ||
          std::ranges::any_of(ahead.ended, is_other_write);
+}
+
+// A clear can arrive ahead of the cells that it has ended, and hides an earlier clear.
+bool may_be_cleared(const CellMetadata& metadata, const MergeInput& input) {
+  const HybridTime clear = input.clear ? input.clear->repetition : 0;
+  return (metadata.put && !metadata.put->removes && metadata.put->stamp.time < clear) ||
+         std::ranges::any_of(metadata.tallies,
+                             [&](const Tally& tally) { return tally.counts() && tally.made.count < clear; });
 }
 
 class CellMerger {
@@ -168,8 +178,9 @@ bool is_only_evicted(const CellMetadata& own, const CellMetadata& theirs, const 
       continue;
     }
     // The peer may have overwritten the cell before it evicted the key. An element then gets its old value back, so that
-    // the collection is whole, but an overwritten string must not return.
-    if (input.type <= CellType::json && is_unseen(put, own, input)) return false;
+    // the collection is whole. But an overwritten string must not return, nor an element that may have been deleted.
+    const bool must_not_return = input.type <= CellType::json || (!put.implied && may_be_cleared(own, input));
+    if (must_not_return && is_unseen(put, own, input)) return false;
     if (last == nullptr || put.stamp > last->stamp) last = &put;
   }
   return last != nullptr ? last->fate == Fate::evicted : is_evicted;

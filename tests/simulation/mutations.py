@@ -203,6 +203,7 @@ MUTATIONS = [
     Mutation("old-values-are-not-restored", SITES, KEY_MERGE, "if (merge.evicts && merge.restores) restore_old_values();", ""),
     Mutation("old-put-outlives-its-removal", SITE_SCENARIOS, KEY_EDITOR, "kRoundsOnTheWay = 3;", "kRoundsOnTheWay = 30;"),
     Mutation("restoration-undoes-a-removal", SITE_SCENARIOS, CELL_MERGE, "if (put.restores() || !is_news", "if (true || !is_news"),
+    Mutation("restoration-undoes-a-clear", SITE_SCENARIOS, CELL_MERGE, "!put.implied && may_be_cleared(own, input)", "false"),
     # Survivors prune their metadata, and nothing that they have removed returns.
     Mutation("survivor-never-prunes", SITE_SCENARIOS, PRUNING, "prunes ? Verdict::prune : Verdict::keep", "Verdict::keep"),
     Mutation("old-removals-are-pruned", SITES, PRUNING, "metadata.born < site_.edits.stall.began", "false"),

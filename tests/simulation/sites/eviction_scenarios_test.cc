@@ -165,6 +165,53 @@ TEST(SitesScenario, AnEvictionIsNotCancelledAfterItsKeyWasDeleted) {
   });
 }
 
+// The third site learns of the DEL from another write. It then gets only the field's next value, which has been evicted.
+TEST(SitesScenario, ACancelledEvictionDoesNotBringBackAFieldFromBeforeADeletion) {
+  for (const bool counts : {false, true}) {
+    play_linked({.sites = 3, .faults = Faults::network}, [&](Scenario& s) {
+      s.advance_to(s.state(a).round + 6);
+      set_field(s, a, "owner");
+      if (counts) Command(s.at(a), kCart).add({CellType::hash, "tea"}, {1});
+      if (!counts) set_field(s, a, "tea");
+      s.turn();
+      s.paths[a][c] = Path::blocked;
+      Command(s.at(a), kCart).remove();
+      set_field(s, a, "tea", "2");
+      s.turn();
+      set_field(s, b, "owner", "2");
+      s.pass(Millis(1300));
+      Command(s.at(c), kCart).expire(Seconds(3600));
+      Command(s.at(b), kCart).evict();
+      s.pass(Millis(300));
+      s.settle();
+      s.expect(size_at(s, c, kCart) == 1);
+    });
+  }
+}
+
+// The news that an evicted write has also lost against a later one arrives after that one has been restored.
+TEST(SitesScenario, ALateDecisionAboutAnEarlierWriteDoesNotEndARestoration) {
+  play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
+    s.advance_to(s.state(a).round + 6);
+    s.paths[c][b] = s.paths[b][a] = s.paths[b][c] = Path::blocked;
+    set_field(s, c, "tea", "green");
+    s.turn();
+    set_field(s, b, "tea", "black");
+    Command(s.at(c), kCart).evict();
+    s.turn();
+    s.paths[b][a] = s.paths[b][c] = Path::fast;
+    s.transmit(false);
+    s.heal();
+    s.paths[b][a] = s.paths[b][c] = Path::blocked;
+    s.turn();
+    set_field(s, c, "owner");
+    Command(s.at(a), kCart).evict();
+    s.pass(Millis(300));
+    s.settle();
+    s.expect(size_at(s, a, kCart) == 2);
+  });
+}
+
 // The evicting site still names an old removal of the field, which the other site has already dropped.
 TEST(SitesScenario, ASettledRemovalDoesNotPreventARestoration) {
   for (Round age = kRoundsKept - 3; age <= kRoundsKept; ++age) {

@@ -105,8 +105,6 @@ Oracle::Removals Oracle::removals_of(const History& history, const Writes& known
     if (write.kind != Kind::clear) continue;
     removals.up_to = write.stamp.time;
     removals.cleared |= write.seen;
-    for (const size_t other : known_of(history, known & history.clears & ~write.seen))
-      removals.has_concurrent_clears |= other != number && !writes_[other].seen[number];
   }
   return removals;
 }
@@ -127,19 +125,15 @@ Result<Oracle::Promise> Oracle::promised(const History& history, Cell cell, cons
   const bool is_element = cell.type > CellType::json;
   Promise promise;
   Writes later, overwritten, may_return;
-  const auto is_cleared = [&](size_t number) {
-    return removals.cleared[number] && !(may_return[number] && removals.has_concurrent_clears);
-  };
   bool decided = false, may_have_lost = false;
   for (const size_t number : writes | std::views::reverse) {
     const Write& put = writes_[number];
     if (put.kind != Kind::put) continue;
     if (cell.type == CellType::json) may_have_lost |= put.stamp < removals.string_removed;
-    const bool is_gone = decided || is_cleared(number) || put.stamp.time <= removals.up_to;
+    const bool is_gone = decided || removals.cleared[number] || put.stamp.time <= removals.up_to;
     if (!is_gone && (!overwritten[number] || may_return[number]) && (put.value || !is_element)) {
       promise.bases.push_back(put.value);
-      decided = !removals.evicted[number] && !overwritten[number] && !removals.cleared[number] && !may_have_lost &&
-                (put.value || !history.pruned);
+      decided = !removals.evicted[number] && !overwritten[number] && !may_have_lost && (put.value || !history.pruned);
       promise.certain_puts.set(number, decided);
     }
     // If this put has met an earlier one at some site, it has replaced that one there, whatever became of it later.
@@ -157,7 +151,7 @@ Result<Oracle::Promise> Oracle::promised(const History& history, Cell cell, cons
   if (!decided) promise.bases.emplace_back();
   for (const size_t number : writes) {
     const Write& add = writes_[number];
-    if (add.kind != Kind::add || is_cleared(number) || (overwritten[number] && !may_return[number])) continue;
+    if (add.kind != Kind::add || removals.cleared[number] || (overwritten[number] && !may_return[number])) continue;
     const bool counts = !removals.evicted[number];
     promise.least += counts ? add.amount : std::min(add.amount, 0.0);
     promise.most += counts ? add.amount : std::max(add.amount, 0.0);

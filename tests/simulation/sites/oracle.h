@@ -72,8 +72,6 @@ class Oracle {
     HybridTime up_to = 0;
     Stamp string_removed;  // which may have been a DEL
     Writes cleared, evicted;
-    // Only one of them is stored, so an element that the other has deleted can look as if it had only been overwritten.
-    bool has_concurrent_clears = false;
   };
   struct Promise {
     std::vector<std::optional<std::string>> bases;  // one of which the increments are added to

@@ -115,7 +115,7 @@ void Primary::note_pruning(Key key, const CellList& had_metadata) {
   if (pruned.empty()) return;
   ++world.outcome.prunings;
   world.has_pruned = true;
-  has_pruned_solo_key_ |= key == kSoloKey;
+  world.has_pruned_solo_key |= key == kSoloKey;
   world.note("{} prunes {}", label, key.name);
   const Faults faults = world.settings.faults;
   // A tiny limit has no room for the removals that would keep elements from being restored.
@@ -235,12 +235,13 @@ void Primary::end_merge() {
   world.is_out_of_order |= gives_up_order_;
   if (world.sites[site].options.protocol_version < 2 && needs_version_2(data))
     world.fail("{} runs 0.5.0, but has metadata of version 2", label);
-  if (arrived.none() && data.store.changed.empty()) return;
   data.writes |= arrived;
+  // A restored value conveys no write, and changes nothing if it loses to another type.
+  for (const Key key : {kMixedKey, kSoloKey}) note_removals(key);
+  if (arrived.none() && data.store.changed.empty()) return;
   world.sites[arriving_on_->to].exported |= arrived;
   if (settings.strict && !includes(world.replicated, arrived)) world.fail("an uncommitted write has reached {}", label);
   if (site == 0 && settings.faults == Faults::network) check_solo_key();
-  for (const Key key : {kMixedKey, kSoloKey}) note_removals(key);
   if (world.traced()) {
     for (const OwnedKey& key : data.store.changed)
       world.note("{} merges {}: {}", label, key.name, describe(data.store.find(key)));
@@ -256,7 +257,7 @@ void Primary::end_merge() {
 // A site that never evicts restores the key, and a peer that missed a pruned removal can let the old type beat the new one.
 void Primary::check_solo_key() {
   const bool is_restored = std::ranges::any_of(world.sites, [](const Site& each) { return each.options.never_evicts; });
-  if (!is_restored && !has_pruned_solo_key_ && describe(data.store.find(kSoloKey)) != solo_before_merge_)
+  if (!is_restored && !world.has_pruned_solo_key && describe(data.store.find(kSoloKey)) != solo_before_merge_)
     world.fail("a key that only one site writes was changed by another");
 }
 

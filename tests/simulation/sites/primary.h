@@ -165,7 +165,6 @@ class Primary : public SiteEnvironment {
   const Connection* arriving_on_ = nullptr;
   HybridTime clock_before_merge_ = 0;
   std::string solo_before_merge_;
-  bool has_pruned_solo_key_ = false;
 };
 
 }  // namespace holdfast::simulation::sites

@@ -117,7 +117,7 @@ class World : public Simulation {
   Oracle oracle;
   bool memory_is_short = false;
   // After either, a site may be missing the effect of a write that it knows, until the sites have settled.
-  bool has_pruned = false, is_out_of_order = false;
+  bool has_pruned = false, has_pruned_solo_key = false, is_out_of_order = false;
   bool has_backups_out_of_order = false;                           // from a time when either was true
   bool has_pruned_urgently = false;                                // An eviction may then be beyond cancelling.
   Writes replicated;                                               // by any site's replica
