@@ -11,6 +11,7 @@ namespace {
 constexpr int64_t kVisitsPerSave = 4, kVisitsPerMs = 20, kMostVisitsByTime = 2000;
 constexpr Millis kShortestScan{500};
 constexpr size_t kMostKeptDeletions = 10'000, kLimitPerKeptDeletion = 1600;
+constexpr size_t kLimitPerInvalidationByte = 8;
 
 }  // namespace
 
@@ -90,7 +91,7 @@ bool Pruner::begin_scan() {
   if (!std::exchange(has_work_, false)) return false;
   urgent_ = is_urgent(site_.options, site_.store);
   scan_began_at_ = now;
-  kept_deletions_ = 0;
+  kept_ = {};
   return scans_keys_ = true;
 }
 
@@ -135,6 +136,22 @@ bool Pruner::is_unsent(Key key, const KeyHeader& header) const {
          std::ranges::any_of(site_.edits.outboxes, [&](Outbox* outbox) { return outbox->may_hold(key); });
 }
 
+// The deletion of a string also removes what the absent site has cached meanwhile. Creating a key stamps its expiry, so a
+// deletion without that stamp can have had no other purpose.
+bool Pruner::keeps_header(const KeyHeader& header, size_t bytes) {
+  if (!header.string.put) return false;
+  if (header.expiry_stamp) return keeps_deletion(kept_.strings);
+  kept_.invalidation_bytes += bytes;
+  if (kept_.invalidation_bytes <= site_.options.metadata_limit / kLimitPerInvalidationByte) return true;
+  if (std::exchange(warned_in_, site_.edits.stall.began) != site_.edits.stall.began) {
+    site_.env.log(
+        Notice::Level::warning,
+        "Deletions of missing keys have used their share of site-metadata-limit, so some are dropped. If an "
+        "absent or slow site has written those keys meanwhile, they will return. Raise the limit to keep more");
+  }
+  return false;
+}
+
 void Pruner::drop_last_candidate() {
   candidates_.pop_back();
   cell_cursor_ = 0;
@@ -155,7 +172,8 @@ void Pruner::prune_last_candidate() {
     --credit_;
     const Verdict verdict = decide(load_metadata(bytes, cell.type, horizon));
     if (verdict == Verdict::keep) return;
-    if (verdict == Verdict::prune && may_be_restored && cell.type != CellType::list && keeps_deletion()) return;
+    if (verdict == Verdict::prune && may_be_restored && cell.type != CellType::list && keeps_deletion(kept_.elements))
+      return;
     (verdict == Verdict::prune ? pruned : reset).add(cell);
   });
   for (const Cell cell : pruned) {
@@ -166,8 +184,7 @@ void Pruner::prune_last_candidate() {
   if (cell_cursor_ == 0 && !key.has_cell_metadata() && !key.type()) {
     const Verdict verdict = header.clear && header.clear->time != 0 ? Verdict::keep : decide(header.string);
     if (verdict == Verdict::reset_tally) reset.add(kStringCell);
-    // The deletion of a string also invalidates what the absent site has cached meanwhile.
-    if (verdict == Verdict::prune && !(header.string.put && keeps_deletion())) {
+    if (verdict == Verdict::prune && !keeps_header(header, name.name.size() + key.header().size())) {
       key.set_header({});
       changed = true;
     }

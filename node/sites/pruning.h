@@ -29,11 +29,19 @@ class Pruner {
   void poll(bool member_is_absent, HybridTime acknowledged);
   // Returns whether the metadata is so large that the usual conditions are dropped until the end of the scan.
   static bool is_urgent(const SiteOptions& options, const SiteStore& store);
-  // Some deletions also apply to values that only the absent site has, which is worth a fixed amount of memory.
+  // Some deletions also apply to values that only the absent site has. Ordinary traffic produces them without end, so they
+  // are worth only a fixed amount of memory. Invalidations, which are deletions of missing keys, have a share of the limit.
   static size_t most_kept_deletions(const SiteOptions& options);
 
  private:
   enum class Verdict : uint8_t { keep, reset_tally, prune };
+
+  // What one scan has spared. Each kind has its own allowance, so that it cannot displace the others.
+  struct Kept {
+    size_t invalidation_bytes = 0;
+    size_t strings = 0;
+    size_t elements = 0;  // of evicted keys
+  };
 
   void track_stall();
   bool begin_scan();
@@ -41,7 +49,8 @@ class Pruner {
   bool is_unsent(Key key, const KeyHeader& header) const;
   void prune_last_candidate();
   void drop_last_candidate();
-  bool keeps_deletion() { return kept_deletions_++ < most_kept_deletions(site_.options); }
+  bool keeps_deletion(size_t& kept) const { return kept++ < most_kept_deletions(site_.options); }
+  bool keeps_header(const KeyHeader& header, size_t bytes);
   Verdict judge(const CellMetadata& metadata) const;
   // Also applies the usual conditions to a part of the last candidate.
   Verdict decide(const CellMetadata& metadata) const;
@@ -63,7 +72,8 @@ class Pruner {
   std::vector<OwnedKey> candidates_;
   uint64_t cell_cursor_ = 0;        // within the last candidate
   bool candidate_is_sent_ = false;  // apart from the tallies that this poll has reset
-  size_t kept_deletions_ = 0;       // in this scan
+  Kept kept_;
+  HybridTime warned_in_ = 0;  // the beginning of the last stall that dropped an invalidation
 };
 
 }  // namespace holdfast::node::sites

@@ -78,7 +78,7 @@ def test_the_metadata_stays_level_during_an_outage(space: Workspace) -> None:
         with sites.partition(paris):
             wait_outage(paris)
             # With this limit, a site remembers 1,310 deletions of strings. These use them up.
-            paris("DEL", *(f"missing-key:{i}" for i in range(1310)))
+            pipeline(paris.entry, [command for i in range(1310) for command in (("SET", f"released-lock:{i}", 1), ("DEL", f"released-lock:{i}"))])
             for name, workload in WORKLOADS.items():
                 level = max(metadata_bytes(paris)) + GROWTH
                 pipeline(paris.entry, [command for i in range(STEPS) for command in workload.step(i)])

@@ -197,6 +197,43 @@ TEST(SitesScenario, AnInvalidationReachesWhatAnAbsentSiteHasCachedMeanwhile) {
   });
 }
 
+TEST(SitesScenario, LocksDoNotDisplaceInvalidations) {
+  play_linked({.faults = Faults::network}, [](Scenario& s) {
+    s.configure([](SiteOptions& options) { options.metadata_limit = 16'000; });
+    s.partition(a, b);
+    increment(s.at(a));
+    s.pass(Seconds(13));
+    for (int key = 0; key < 20; ++key) s.set(b, "old", {0, "price" + std::to_string(key)});
+    s.pass(Seconds(1));
+    for (int key = 0; key < 20; ++key) Command(s.at(a), {0, "price" + std::to_string(key)}).remove();
+    for (int key = 0; key < 100; ++key) {
+      const std::string lock = "lock" + std::to_string(key);
+      s.set(a, "taken", {0, lock});
+      Command(s.at(a), {0, lock}).remove();
+    }
+    s.pass(Seconds(3));
+    s.expect(s.at(a).data.store.metadata_bytes() < 2000);
+    s.settle();
+    s.expect(s.at(b).data.store.values.size() == 1);
+  });
+}
+
+TEST(SitesScenario, InvalidationsBeyondTheirShareAreDroppedWithOneWarning) {
+  play_linked({.faults = Faults::network}, [](Scenario& s) {
+    s.configure([](SiteOptions& options) { options.metadata_limit = 16'000; });
+    s.partition(a, b);
+    increment(s.at(a));
+    s.pass(Seconds(30));
+    const auto log_lines = s.at(a).log_lines;
+    for (int key = 0; key < 200; ++key) {
+      Command(s.at(a), {0, "price" + std::to_string(key)}).remove();
+      s.turn(Millis(20));
+    }
+    s.pass(Seconds(1));
+    s.expect(s.at(a).data.store.metadata_bytes() < 3000 && s.at(a).log_lines == log_lines + 1);
+  });
+}
+
 TEST(SitesScenario, WritesAreRelayedOnlyWhileASiteLinkHasFailed) {
   play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
     s.advance_to(s.state(a).round + 6);
