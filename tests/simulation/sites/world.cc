@@ -217,12 +217,13 @@ void World::upgrade_refused_sites() {
     SiteOptions& options = sites[site].options;
     const auto says_so = [](const PeerInfo& peer) { return peer.reason.contains("upgrade site"); };
     if (options.protocol_version >= 2 || std::ranges::none_of(at(site).machine->peers(), says_so)) continue;
-    // The other sites can begin version 2 before they hear of a newcomer that is syncing from one of them.
+    // A third site can begin version 2 before it hears of a newcomer that is syncing from another.
     const auto has_its_report = [&](Primary* other) {
       return other->site != site && other->data.state.report_of(options.name).number > 0;
     };
-    if (settings.faults != Faults::disasters && std::ranges::any_of(primaries(), has_its_report))
-      fail("a member that runs 0.5.0 is refused");
+    const bool is_member =
+        at(site).data.state.exists() && (settings.sites == 2 || std::ranges::any_of(primaries(), has_its_report));
+    if (settings.faults != Faults::disasters && is_member) fail("a member that runs 0.5.0 is refused");
     options.protocol_version = options.merge_version = 2;
     at(site).machine->configure(options);
   }
