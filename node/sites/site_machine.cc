@@ -356,6 +356,14 @@ Result<Round> SiteMachine::begin_wait() {
   return round;
 }
 
+// Rounds do not wait for a peer that is no member. One that joins later has the writes, but only once it reports a round.
+bool SiteMachine::has_reached(Round round) const {
+  return site_.state.round >= round && std::ranges::all_of(peers_, [&](const Peer& peer) {
+           const Report report = site_.state.report_of(peer.name);
+           return report.standing.is_member() && report.round >= round - 1;
+         });
+}
+
 std::vector<PeerInfo> SiteMachine::peers() const {
   std::vector<PeerInfo> infos;
   for (const Peer& peer : peers_) infos.emplace_back(peer.info()).takes_publications = takes_publications(peer);

@@ -99,7 +99,8 @@ class SiteMachine {
   Result<> forget(std::string_view name);
   // Returns the round at which all members have this site's earlier writes, for SITE WAIT.
   Result<Round> begin_wait();
-  bool has_reached(Round round) const { return site_.state.round >= round; }
+  // Returns whether this site has reached that round, and every configured peer has taken part.
+  bool has_reached(Round round) const;
   bool rounds_stalled() const { return site_.rounds.stalled(); }
   std::string_view laggard() const { return site_.rounds.laggard(); }
   // Returns the configured peers, followed by any other members.

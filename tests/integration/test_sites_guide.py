@@ -66,7 +66,8 @@ class Reader:
 
     def assert_rounds_advance(self) -> None:
         for host in (self.paris, self.virginia):
-            poll(lambda: host("SITE", "WAIT", 10000) == 1, 60, f"{host.name} waits for no missing site")
+            host("SET", "old", 1)
+            poll(lambda: not host("INFO", "sites")["site_metadata_keys"], 60, f"{host.name} waits for no missing site")
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ import shutil
 import pytest
 from deployments import Refused
 from differential import Bare
-from harness import Workspace, poll, time_limit
+from harness import Workspace, patience, poll, time_limit
 from sites import CACHE, Site, Sites, call, pipeline
 
 pytestmark = pytest.mark.ours
@@ -144,6 +144,32 @@ def test_a_site_retires_without_losing_a_write(space: Workspace) -> None:
         sites.wait_settled(paris, virginia)
         load.assert_counted(virginia)
         assert not load.errors and not virginia.peer(tokyo)
+
+
+@pytest.mark.parametrize("cause", ["forgotten", "detached", "never linked"])
+def test_site_wait_fails_while_a_configured_peer_is_no_member(space: Workspace, cause: str) -> None:
+    with Sites(space, "site-start-timeout 100\n") as sites:
+        paris, virginia = sites
+        if cause == "never linked":
+            for site in sites:
+                site.configured = False
+                site.start()("SET", site.name, 1)
+                site.configure()
+        elif cause == "forgotten":
+            sites.start()
+            paris("SITE", "FORGET", "virginia")
+        else:
+            sites.start()
+            paris("SAVE")
+            paris("DATASET", "RESTORE", "dump.rdb", "DETACH")
+        sites.wait_state("diverged")
+        paris("SET", "last", 1)
+        with contextlib.closing(Bare(paris.primary.port, patience(60))) as client:
+            client.send("SITE", "WAIT", 0)
+            poll(lambda: not paris.info()["site_metadata_keys"], 60, "the rounds have advanced without the peer", 0.05)
+            assert paris("SITE", "WAIT", 1000) == 0
+            virginia("SITE", "JOIN", "paris")
+            assert (client.read(), virginia("GET", "last")) == ((":", b"1"), "1")
 
 
 def test_only_a_successful_config_set_leaves_the_dataset(space: Workspace) -> None:

@@ -70,7 +70,7 @@ site|help
 site|join peer
   Begins to replace the data of this site with that of a peer from which it has diverged
 site|wait timeout:integer
-  Waits until all member sites have the earlier writes of this site
+  Waits until all other sites have the earlier writes of this site
 )";
 
 }  // namespace

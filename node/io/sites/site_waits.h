@@ -17,7 +17,7 @@ class SiteWaits {
  public:
   explicit SiteWaits(Node& node) : node_(node) {}
 
-  // Blocks the client until all members have this site's earlier writes. A timeout of 0 never expires.
+  // Blocks the client until all members and peers have this site's earlier writes. A timeout of 0 never expires.
   void add(server::Session& session, Millis timeout);
   // Makes the next poll() end the present waits unsuccessfully, because their rounds have lost their meaning.
   void interrupt();

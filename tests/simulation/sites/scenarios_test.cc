@@ -236,6 +236,22 @@ TEST(SitesScenario, RemovingAPeerDoesNotForgetIt) {
   });
 }
 
+TEST(SitesScenario, AWaitIncludesAForgottenPeerUntilItIsRemovedOrHasJoined) {
+  play_linked({}, [](Scenario& s) {
+    s.expect(s.machine(a).forget("b").has_value());
+    const Round awaited = *s.machine(a).begin_wait();
+    s.run_until([&] { return s.state(a).round >= awaited; });
+    s.expect(!s.machine(a).has_reached(awaited));
+    s.machine(a).configure({.name = "a"});
+    s.expect(s.machine(a).has_reached(awaited));
+    s.machine(a).configure(s.sites[a].options);
+    s.run_until([&] { return s.both_are(PeerState::diverged); });
+    s.expect(s.at(b).join(a).has_value());
+    s.run_until([&] { return s.machine(a).has_reached(awaited); });
+    s.expect(s.outcome.joins == 1);
+  });
+}
+
 TEST(SitesScenario, NeitherACloneNorAPrimaryOfALowerEpochDisturbsASiteLink) {
   for (const Primary::Role role : {Primary::Role::clone, Primary::Role::replaced}) {
     play_linked({.faults = Faults::failovers}, [&](Scenario& s) {
