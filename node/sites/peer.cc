@@ -5,6 +5,19 @@
 
 namespace holdfast::node::sites {
 
+namespace {
+
+// A persistent site may lose a key, but an acknowledged write must not give way to an older value. It therefore gives up
+// its data only if it knows which keys to evict afterwards.
+bool may_give_up_data(SiteContext& site) {
+  if (!site.options.relinks()) return false;
+  if (site.options.cache) return true;
+  const std::optional<UndeliveredKeys>& keys = site.env.continuity().undelivered;
+  return keys ? keys->is_complete() : UndeliveredKeys(site.state, site.options).is_complete();
+}
+
+}  // namespace
+
 Peer::Peer(SiteContext& site, std::string name)
     : name(std::move(name)),
       reason("the peer has not been reached yet"),
@@ -37,7 +50,7 @@ Traits Peer::own_traits() const {
   const Eviction& eviction = site_.options.eviction;
   // Raising maxmemory at one site after another makes no peer evict more than it did.
   const Eviction matched{eviction.scope, std::min(eviction.maxmemory, matched_maxmemory_)};
-  Traits traits{eviction, matched.tolerance(), site_.options.relinks()};
+  Traits traits{eviction, matched.tolerance(), may_give_up_data(site_)};
   for (const auto& [site, report] : site_.state.reports) {
     if (report.standing.is_member() && traits.side.members++ == 0) traits.side.first_member = site;
   }

@@ -38,8 +38,10 @@ struct SiteOptions {
   size_t min_spent_cells = 64;  // for a key to enter the ClearIndex
   Eviction eviction;
 
+  // Returns whether applications must expect to lose any key. As far as relinking goes, such a site is a cache.
+  bool may_lose_keys() const { return cache || eviction.may_evict_any_key(); }
   // Returns whether the site never stops for a peer, and gives up its data to link again.
-  bool relinks() const { return cache && limit_action == LimitAction::forget; }
+  bool relinks() const { return may_lose_keys() && limit_action == LimitAction::forget; }
 };
 
 // The driver numbers its connections from 1, and never reuses a number.

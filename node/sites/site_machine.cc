@@ -420,6 +420,8 @@ std::string_view SiteMachine::site_to_forget() const {
 }
 
 void SiteMachine::enforce_limit() {
+  // A persistent site whose eviction settings are a mistake must still be able to merge once they are corrected.
+  if (!site_.options.cache && objector_to(site_.options.eviction)) return;
   if (const std::string_view chosen = site_to_forget(); !chosen.empty() && forget(chosen)) {
     site_.env.log(
         Notice::Level::warning,

@@ -24,6 +24,7 @@ struct Eviction {
   bool is_harsher_than(const Eviction& other) const {
     return scope != Scope::no_keys && maxmemory != kUnlimited && (scope > other.scope || maxmemory < other.maxmemory);
   }
+  bool may_evict_any_key() const { return is_harsher_than({Scope::expiring_keys, 0}); }
   // Returns the harshest settings that a site with these accepts at a peer.
   Eviction tolerance() const { return {scope, maxmemory == kUnlimited ? kUnlimited : maxmemory / 2}; }
   bool operator==(const Eviction&) const = default;

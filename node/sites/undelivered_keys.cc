@@ -133,6 +133,10 @@ bool UndeliveredKeys::take_data_of(std::string_view donor, uint64_t incarnation,
   return is_complete;
 }
 
+bool UndeliveredKeys::is_complete() const {
+  return std::ranges::all_of(missed_by_, [](const auto& each) { return each.second.is_complete; });
+}
+
 size_t UndeliveredKeys::bytes() const {
   size_t bytes = older_.bytes() + newer_.bytes();
   for (const auto& [peer, missed] : missed_by_) bytes += missed.keys.bytes();

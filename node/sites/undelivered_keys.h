@@ -37,6 +37,8 @@ class UndeliveredKeys {
   bool take_data_of(std::string_view donor, uint64_t incarnation, const SiteState& state, SiteStore& store);
   // Is valid until the next poll. The removals of these keys then count as undelivered changes.
   const KeyFilter& outdated() const { return older_; }
+  // Returns false if some keys that a forgotten peer has missed are unknown, as after a restart.
+  bool is_complete() const;
   size_t bytes() const;
 
   // --- The replicas' copies. See docs/formats/site-state.md for the updates.

@@ -254,7 +254,7 @@ def test_a_transaction_that_reaches_the_limit_still_runs_its_scripts(space: Work
 
 
 def test_at_the_limit_a_partitioned_site_refuses_writes_and_loses_nothing(space: Workspace) -> None:
-    with Sites(space, "site-metadata-limit 1mb\nmaxmemory-policy allkeys-lru\n") as sites:
+    with Sites(space, "site-metadata-limit 1mb\nsite-limit-action refuse\nmaxmemory-policy allkeys-lru\n") as sites:
         paris, virginia = sites.start()
         before, written = identities(sites), 0
         prefix = "k" * 1000

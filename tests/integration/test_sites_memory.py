@@ -72,7 +72,7 @@ def test_merges_wait_if_the_data_of_all_sites_does_not_fit(space: Workspace, con
 
 @SHAPES
 def test_full_caches_heal_from_the_metadata_limit_during_a_snapshot(space: Workspace, containers: Containers, shape: str) -> None:
-    with Sites(space, CHART + "maxmemory-policy allkeys-lru\n", paris=shape, virginia="node", tokyo="node") as sites:
+    with Sites(space, CHART + "maxmemory-policy allkeys-lru\nsite-limit-action refuse\n", paris=shape, virginia="node", tokyo="node") as sites:
         paris, virginia, _ = start(sites, containers)
         for batch in range(400):
             write(paris, f"old:{batch}", 500, 300)

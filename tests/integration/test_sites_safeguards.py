@@ -5,6 +5,7 @@ import shutil
 
 import pytest
 
+import tiers
 from deployments import Refused, decoded
 from differential import Bare
 from harness import Server, Workspace, patience, poll
@@ -206,6 +207,77 @@ def test_a_restart_of_the_losing_cache_does_not_empty_the_other(space: Workspace
         sites.wait_settled()
         assert paris("MGET", "untouched", "deleted") == ["old", "old"]
         assert ("does not know all keys" in virginia.primary.log()) == has_file
+
+
+EVICTING = f"{AOF}{LRU}maxmemory 64mb\nsite-metadata-limit 100kb\nsite-start-timeout 100\n"
+
+
+def restart(site: Site) -> None:
+    site.kill()
+    site.start().wait_whole()
+
+
+def test_a_persistent_site_that_may_evict_any_key_outlasts_its_peer_which_then_relinks(space: Workspace) -> None:
+    with Sites(space, EVICTING) as sites:
+        paris, virginia = sites.start()
+        paris("MSET", "untouched", "old", "deleted", "old", "changed", "old")
+        sites.wait_settled()
+        with sites.partition(paris):
+            pipeline(virginia.entry, [("DEL", "deleted"), ("SET", "changed", "new")])
+            virginia.kill()
+            fill(paris, "key", 10_000, 1)
+            restart(paris)
+        virginia.start()
+        sites.wait_settled()
+        restart(virginia)
+        sites.wait_settled()
+        assert (virginia("DBSIZE"), virginia("GET", "untouched")) == (10_001, "old")
+
+
+@pytest.mark.parametrize("restarted", [(), ("virginia",), ("paris", "virginia")], ids=["neither", "one", "both"])
+@pytest.mark.parametrize("shape", ["node", tiers.long("recommended")])
+def test_a_relink_undoes_no_write_of_a_persistent_site_even_if_it_has_restarted(space: Workspace, shape: str, restarted: tuple) -> None:
+    with Sites(space, EVICTING, paris="node", virginia=shape) as sites:
+        paris, virginia = sites.start()
+        paris("MSET", "untouched", "old", "paris", "old", "virginia", "old")
+        sites.wait_settled()
+        with sites.partition(paris):
+            for site, other in (paris, virginia), (virginia, paris):
+                site("DEL", site.name)
+                site("SITE", "FORGET", other.name)
+                poll(lambda: not site.info()["site_metadata_keys"], 60, "the deletion has settled", 0.05)
+                if site.name in restarted:
+                    restart(site)
+        if len(restarted) == 2:
+            sites.wait_state("diverged")
+            assert [site("MGET", "paris", "virginia") for site in sites] == [[None, "old"], ["old", None]]
+            return
+        sites.wait_settled()
+        loser = paris if restarted else virginia
+        assert loser.primary.info("persistence")["kept_data_last_file"]
+        restart(loser)
+        sites.wait_settled()
+        assert loser("KEYS", "*") == ["untouched"]
+
+
+@pytest.mark.parametrize("setting", ["site-limit-action refuse", "maxmemory-policy volatile-lru", "maxmemory 0"])
+def test_a_persistent_site_that_must_keep_its_keys_refuses_writes_at_the_limit(space: Workspace, setting: str) -> None:
+    with Sites(space, f"{EVICTING}{setting}\n") as sites:
+        paris, virginia = sites.start()
+        virginia.kill()
+        with pytest.raises(Refused, match="OOM .*virginia"):
+            fill(paris, "key", 10_000, 1)
+
+
+def test_a_persistent_site_with_a_mistaken_policy_forgets_no_peer(space: Workspace) -> None:
+    with Sites(space, EVICTING + "maxmemory-policy noeviction\n") as sites:
+        paris, virginia = sites.start()
+        paris("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        wait_reason(paris, virginia, "maxmemory-policy")
+        with pytest.raises(Refused, match="OOM .*virginia"):
+            fill(paris, "key", 10_000, 1)
+        paris("CONFIG", "SET", "maxmemory-policy", "noeviction")
+        sites.wait_settled()
 
 
 @needs_previous

@@ -274,16 +274,15 @@ void SiteDriver::detach() {
 }
 
 sites::SiteOptions SiteDriver::machine_options() const {
-  const bool cache = group_.is_cache();
-  const bool forgets = settings_.limit_action == SiteLimitAction::forget ||
-                       (settings_.limit_action == SiteLimitAction::automatic && cache);
   sites::SiteOptions options{.name = settings_.name,
-                             .cache = cache,
+                             .cache = group_.is_cache(),
                              .metadata_limit = metadata_limit(),
-                             .limit_action = forgets ? sites::LimitAction::forget : sites::LimitAction::refuse,
                              .start_timeout = settings_.start_timeout,
                              .max_clock_skew = settings_.max_clock_skew,
                              .eviction = eviction()};
+  const bool forgets = settings_.limit_action == SiteLimitAction::forget ||
+                       (settings_.limit_action == SiteLimitAction::automatic && options.may_lose_keys());
+  options.limit_action = forgets ? sites::LimitAction::forget : sites::LimitAction::refuse;
   options.never_evicts = !options.eviction.is_harsher_than({});
   options.merge_version = settings_.merge_version;
   for (const SitePeer& peer : settings_.peers) {
