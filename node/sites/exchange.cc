@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/sites/pruning.h"
+
 namespace holdfast::node::sites {
 
 namespace {
@@ -45,6 +47,8 @@ void Exchange::resend() {
 bool Exchange::is_working() const {
   return version_ >= 2 && caught_up_ && site_.env.now() - received_at_ < Mesh::kLongestSilence;
 }
+
+bool Exchange::keeps_up() const { return lag_.lag(site_.env.now()) < Pruner::kOverdueAfter; }
 
 bool Exchange::send() {
   const SiteState& state = site_.state;
@@ -106,7 +110,8 @@ Routing Exchange::routing(const Packet& packet) {
   Routing routing{site_.mesh.is_steady(), site_.state.version_2_until, packet.ends_batch ? batch_written_ : 0};
   if (!packet.keys.empty() && site_.mesh.seen().size() > 1) routing.after = site_.mesh.seen();
   routing.relays = site_.edits.relays;
-  routing.wants_scan = outbox_.take_lost_removal();
+  // A slow peer would send ever more, and miss the removals again. Nothing settles while the rounds are held.
+  routing.wants_scan = (keeps_up() || !site_.rounds.holds()) && outbox_.take_lost_removal();
   return routing;
 }
 

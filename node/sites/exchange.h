@@ -41,6 +41,8 @@ class Exchange {
   bool peer_mesh_is_steady() const { return peer_mesh_is_steady_; }
   // Returns a time before which the peer has merged this site's changes.
   HybridTime acknowledged() const { return acknowledged_; }
+  // Returns whether the peer merges them soon enough for healthy rounds.
+  bool keeps_up() const;
   bool caught_up() const { return caught_up_; }
   bool has_unsent() const { return !outbox_.empty() || !publications_.empty(); }
   size_t outbox_bytes() const { return outbox_.memory(); }

@@ -12,6 +12,9 @@ constexpr int64_t kVisitsPerSave = 4, kVisitsPerMs = 20, kMostVisitsByTime = 200
 constexpr Millis kShortestScan{500};
 constexpr size_t kMostKeptDeletions = 10'000, kLimitPerKeptDeletion = 1600;
 constexpr size_t kLimitPerInvalidationByte = 8;
+// Eight rounds that each left such a backlog would fill half of the limit.
+constexpr size_t kLimitPerBacklogByte = 16;
+constexpr Millis kSteadyAfter{5000};
 
 }  // namespace
 
@@ -32,8 +35,9 @@ void Pruner::track_stall() {
   const bool has_lost_link = std::exchange(closed_links_, site_.mesh.closed_links()) != site_.mesh.closed_links();
   if (std::exchange(round_, state.highest_round) != state.highest_round || state.merge_version < 2 ||
       site_.rounds.superseded()) {
-    follows_stall_ = is_overdue;
+    follows_stall_ = is_overdue || holds_rounds_;
     due_since_.reset();
+    backlog_bytes_ = 0;
     stall = {};
     return;
   }
@@ -48,18 +52,33 @@ void Pruner::track_stall() {
   }
 }
 
-void Pruner::poll(bool member_is_absent, HybridTime acknowledged) {
+// If the metadata stays at the limit, pruning is not enough, and only the rounds can make room.
+void Pruner::choose_holding() {
+  const Instant now = site_.env.now();
+  const size_t limit = site_.options.metadata_limit;
+  if (peers_.member_lags) lagged_at_ = now;
+  if (site_.store.metadata_bytes() < limit) had_room_at_ = now;
+  holds_rounds_ = (holds_rounds_ || backlog_bytes_ > limit / kLimitPerBacklogByte) && now - lagged_at_ < kSteadyAfter &&
+                  now - had_room_at_ < kOverdueAfter && !site_.options.relinks();
+  // A peer that is absent or has only just returned keeps its chance to cancel evictions.
+  const bool is_slow = peers_.member_lags && !peers_.member_is_absent && peers_.acknowledged != 0;
+  has_slow_peer_ = holds_rounds_ && (has_slow_peer_ || is_slow);
+}
+
+void Pruner::poll(const Peers& peers) {
+  peers_ = peers;
   const Instant now = site_.env.now();
   const int64_t elapsed_ms = count_ms(now - std::exchange(polled_at_, now));
   const auto saves = static_cast<int64_t>(site_.edits.saves - std::exchange(saves_, site_.edits.saves));
   track_stall();
+  choose_holding();
   if (site_.edits.stall.began == 0) return;
   const bool is_scanning = scans_keys_ || !candidates_.empty();
-  urgent_ = (urgent_ && is_scanning) || is_urgent(site_.options, site_.store);
+  urgent_ = (urgent_ && is_scanning) || needs_urgent_scan();
   has_work_ |= saves > 0 || urgent_;
-  if (!member_is_absent && !is_scanning && !urgent_) return;
-  member_is_absent_ = member_is_absent;
-  acknowledged_ = acknowledged;
+  const bool measures_backlog =
+      peers.member_lags && !site_.options.relinks() && site_.store.metadata_bytes() >= site_.options.metadata_limit / 4;
+  if (!peers.member_is_absent && !measures_backlog && !is_scanning && !urgent_) return;
   candidate_is_sent_ = false;
   credit_ += saves * kVisitsPerSave + std::min(elapsed_ms * kVisitsPerMs, kMostVisitsByTime);
   while (credit_ > 0) {
@@ -89,7 +108,8 @@ bool Pruner::begin_scan() {
     has_work_ = true;
   }
   if (!std::exchange(has_work_, false)) return false;
-  urgent_ = is_urgent(site_.options, site_.store);
+  urgent_ = needs_urgent_scan();
+  if (!urgent_) backlog_bytes_ = 0;
   scan_began_at_ = now;
   kept_ = {};
   return scans_keys_ = true;
@@ -125,14 +145,17 @@ Pruner::Verdict Pruner::judge(const CellMetadata& metadata) const {
   return prunes ? Verdict::prune : Verdict::keep;
 }
 
-Pruner::Verdict Pruner::decide(const CellMetadata& metadata) const {
-  const bool is_safe = member_is_absent_ && candidate_is_sent_ && metadata.born >= site_.edits.stall.now;
-  return is_safe || urgent_ ? judge(metadata) : Verdict::keep;
+Pruner::Verdict Pruner::decide(const CellMetadata& metadata, size_t bytes) {
+  const Verdict verdict = judge(metadata);
+  const bool is_safe = peers_.member_is_absent && candidate_is_sent_ && metadata.born >= site_.edits.stall.now;
+  if (verdict == Verdict::keep || is_safe) return verdict;
+  backlog_bytes_ += bytes;
+  return urgent_ ? verdict : Verdict::keep;
 }
 
 // A peer must have had its chance to cancel an eviction, because a pruned put can only be ended for good.
 bool Pruner::is_unsent(Key key, const KeyHeader& header) const {
-  return (header.eviction && header.eviction->time > acknowledged_) ||
+  return (header.eviction && header.eviction->time > peers_.acknowledged) ||
          std::ranges::any_of(site_.edits.outboxes, [&](Outbox* outbox) { return outbox->may_hold(key); });
 }
 
@@ -170,7 +193,7 @@ void Pruner::prune_last_candidate() {
   CellList pruned, reset;
   cell_cursor_ = key.scan_cell_metadata(cell_cursor_, [&](Cell cell, std::string_view bytes) {
     --credit_;
-    const Verdict verdict = decide(load_metadata(bytes, cell.type, horizon));
+    const Verdict verdict = decide(load_metadata(bytes, cell.type, horizon), cell.name.size() + bytes.size());
     if (verdict == Verdict::keep) return;
     if (verdict == Verdict::prune && may_be_restored && cell.type != CellType::list && keeps_deletion(kept_.elements))
       return;
@@ -182,9 +205,10 @@ void Pruner::prune_last_candidate() {
   }
   bool changed = pruned.size() > 0;
   if (cell_cursor_ == 0 && !key.has_cell_metadata() && !key.type()) {
-    const Verdict verdict = header.clear && header.clear->time != 0 ? Verdict::keep : decide(header.string);
+    const size_t bytes = name.name.size() + key.header().size();
+    const Verdict verdict = header.clear && header.clear->time != 0 ? Verdict::keep : decide(header.string, bytes);
     if (verdict == Verdict::reset_tally) reset.add(kStringCell);
-    if (verdict == Verdict::prune && !keeps_header(header, name.name.size() + key.header().size())) {
+    if (verdict == Verdict::prune && !keeps_header(header, bytes)) {
       key.set_header({});
       changed = true;
     }

@@ -7,6 +7,9 @@
 // That site serves the value for one more round trip, and can no longer cancel its eviction. So normally, a site prunes only
 // while a member is absent, only what that member cannot have had from it, and only once the linked peers have been sent the
 // removal. It drops these conditions rather than refuse writes because of a slow or unsteady peer.
+//
+// Each new round ends the stall, and what that stall leaves stays for eight rounds. A peer that completes rounds slowly would
+// thus cost far more than a dead one, so a site with much to prune holds back the rounds until its peers keep up.
 #pragma once
 
 #include <cstdint>
@@ -22,11 +25,18 @@ class Pruner {
   // Healthy rounds can take a second, because each waits for an fsync.
   static constexpr Millis kOverdueAfter{2000};
 
+  struct Peers {
+    bool member_is_absent = false;
+    bool member_lags = false;     // It is absent or slow.
+    HybridTime acknowledged = 0;  // All linked peers have merged this site's changes up to this time.
+  };
+
   explicit Pruner(SiteContext& site) : site_(site) {}
 
-  // Begins and ends stalls, and prunes in proportion to the writes and the time since the previous call. All linked
-  // peers have merged this site's changes up to `acknowledged`.
-  void poll(bool member_is_absent, HybridTime acknowledged);
+  // Begins and ends stalls, and prunes in proportion to the writes and the time since the previous call.
+  void poll(const Peers& peers);
+  // Returns whether this site must not begin another round.
+  bool holds_rounds() const { return holds_rounds_; }
   // Returns whether the metadata is so large that the usual conditions are dropped until the end of the scan.
   static bool is_urgent(const SiteOptions& options, const SiteStore& store);
   // Some deletions also apply to values that only the absent site has. Ordinary traffic produces them without end, so they
@@ -44,6 +54,9 @@ class Pruner {
   };
 
   void track_stall();
+  void choose_holding();
+  // A slow peer can still begin one round while they are held, so the backlog must not wait for the limit.
+  bool needs_urgent_scan() const { return has_slow_peer_ || is_urgent(site_.options, site_.store); }
   bool begin_scan();
   void scan_keys();
   bool is_unsent(Key key, const KeyHeader& header) const;
@@ -52,17 +65,21 @@ class Pruner {
   bool keeps_deletion(size_t& kept) const { return kept++ < most_kept_deletions(site_.options); }
   bool keeps_header(const KeyHeader& header, size_t bytes);
   Verdict judge(const CellMetadata& metadata) const;
-  // Also applies the usual conditions to a part of the last candidate.
-  Verdict decide(const CellMetadata& metadata) const;
+  // Also applies the usual conditions to a part of the last candidate, which has this size.
+  Verdict decide(const CellMetadata& metadata, size_t bytes);
 
   SiteContext& site_;
   Round round_ = 0;  // the highest known one
   std::optional<Instant> due_since_;
   bool follows_stall_ = false;  // The previous round was overdue too.
   uint64_t closed_links_ = 0;
-  bool member_is_absent_ = false;
+  Peers peers_;
+  Instant lagged_at_, had_room_at_;
+  size_t backlog_bytes_ =
+      0;  // what only urgent pruning can drop, as found by this scan and the urgent ones just before it
+  bool holds_rounds_ = false;
+  bool has_slow_peer_ = false;  // A linked peer has lagged while the rounds were held.
   bool urgent_ = false;
-  HybridTime acknowledged_ = 0;
   Instant polled_at_, scan_began_at_;
   uint64_t saves_ = 0;
   int64_t credit_ = 0;  // the number of entries that may be visited

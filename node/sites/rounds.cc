@@ -156,7 +156,9 @@ void Rounds::learn_term_ends(const TermEnds& ends) {
   record_.state_changed();
 }
 
-void Rounds::poll(bool allows_version_2) {
+void Rounds::poll(bool allows_version_2, bool holds) {
+  holds_ = holds;
+  is_held_ = false;
   if (!state_.exists()) return;
   if (!needs_next_round()) {
     waiting_since_.reset();
@@ -185,6 +187,8 @@ void Rounds::advance_if_possible() {
   for (const auto& [site, report] : state_.reports) {
     if (!allows_next_round(site == state_.name ? published_ : report)) return;
   }
+  is_held_ = holds_;
+  if (is_held_) return;
   learn_round(++state_.round);
   state_.advanced_in = term_;
   state_.unshared = false;

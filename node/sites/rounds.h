@@ -43,8 +43,10 @@ class Rounds {
   Nanos silence_of(std::string_view site) const;
 
   // --- Rounds.
-  // Publishes this site's report once it is durable, and begins the next round if that is necessary and allowed.
-  void poll(bool allows_version_2);
+  // Publishes this site's report once it is durable, and begins the next round if that is necessary and allowed, unless
+  // the caller `holds` it back.
+  void poll(bool allows_version_2, bool holds);
+  bool holds() const { return holds_; }
   void learn_round(Round round);
   // Keeps the rounds going until this one, even if there is no metadata.
   void advance_to(Round round) { wanted_ = std::max(wanted_, round); }
@@ -54,7 +56,7 @@ class Rounds {
   View view() const { return view_; }
   // Returns how long the next round has been due.
   Nanos waited() const { return env_.now() - waiting_since_.value_or(env_.now()); }
-  bool stalled() const { return waiting_since_ && env_.now() - *waiting_since_ >= kStalledAfter; }
+  bool stalled() const { return !is_held_ && waited() >= kStalledAfter; }
   // Reports wait for the end of a batch. While a long one is moving, the rounds are slow but not stalled.
   void batch_progressed();
   // Returns how long the next round has been waiting for a successor to this report.
@@ -105,6 +107,8 @@ class Rounds {
   uint64_t reports_version_ = 1;
   Round wanted_ = 0;
   Instant next_round_at_;
+  bool holds_ = false;
+  bool is_held_ = false;  // Nothing but that keeps the next round from beginning.
   std::optional<Instant> waiting_since_;
   std::optional<Instant> replica_absent_since_;
   std::map<std::string, Instant, std::less<>> heard_at_;

@@ -102,6 +102,7 @@ class SiteMachine {
   // Returns whether this site has reached that round, and every configured peer has taken part.
   bool has_reached(Round round) const;
   bool rounds_stalled() const { return site_.rounds.stalled(); }
+  bool holds_rounds() const { return pruner_.holds_rounds(); }
   std::string_view laggard() const { return site_.rounds.laggard(); }
   // Returns the configured peers, followed by any other members.
   std::vector<PeerInfo> peers() const;

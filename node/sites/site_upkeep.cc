@@ -10,7 +10,8 @@ namespace holdfast::node::sites {
 void SiteMachine::poll_rounds() {
   const auto is_old = [](const Peer& peer) { return peer.link && peer.link->pair.version < 2; };
   site_.rounds.poll(
-      allows_version_2(site_.state, site_.options, site_.env.replica_versions(), std::ranges::any_of(peers_, is_old)));
+      allows_version_2(site_.state, site_.options, site_.env.replica_versions(), std::ranges::any_of(peers_, is_old)),
+      pruner_.holds_rounds());
   if (update_merge_version(site_.state)) site_.record.state_changed();
   for (Peer& peer : peers_) {
     if (is_old(peer) && site_.state.needs_version_2()) peer.close_link("the peer runs 0.5.0; upgrade it");
@@ -23,7 +24,10 @@ void SiteMachine::poll_pruner() {
     if (peer.link && peer.link->exchange) acknowledged = std::min(acknowledged, peer.link->exchange->acknowledged());
   }
   const auto [members, linked] = count_members([](const Exchange&) { return true; });
-  pruner_.poll(linked < members && !handshake_.syncing(), acknowledged);
+  const size_t prompt = count_members([](const Exchange& each) { return each.keeps_up(); }).second;
+  pruner_.poll({.member_is_absent = linked < members && !handshake_.syncing(),
+                .member_lags = prompt < members && !handshake_.syncing(),
+                .acknowledged = acknowledged});
 }
 
 std::pair<size_t, size_t> SiteMachine::count_members(bool (*holds)(const Exchange&)) const {

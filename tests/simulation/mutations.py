@@ -208,6 +208,9 @@ MUTATIONS = [
     Mutation("survivor-never-prunes", SITE_SCENARIOS, PRUNING, "prunes ? Verdict::prune : Verdict::keep", "Verdict::keep"),
     Mutation("old-removals-are-pruned", SITES, PRUNING, "metadata.born < site_.edits.stall.began", "false"),
     Mutation("unsent-removal-is-pruned-silently", SITE_SCENARIOS, PRUNING, "outbox->lose_removal();", "{}"),
+    Mutation("slow-rounds-continue", SITE_SCENARIOS, ROUNDS, "is_held_ = holds_;", ""),
+    Mutation("slow-peer-is-asked-for-scans", SITE_SCENARIOS, SITE_EXCHANGE, "!site_.rounds.holds()", "true"),
+    Mutation("locks-displace-invalidations", SITE_SCENARIOS, PRUNING, "if (header.expiry_stamp) return", "return"),
     Mutation("pruned-put-returns", SITES, CELL_MERGE, "input_.state.has_received(put.stamp.writer, put.stamp.time)", "false"),
     Mutation("pruned-increment-returns", SITE_SCENARIOS, CELL_MERGE, "input_.state.has_received(tally.writer, tally.made.count)", "false"),
     # Sites relay only around a failed site link, and use version 2 only with each other.

@@ -129,6 +129,40 @@ TEST(SitesScenario, APeerThatIsLinkedButCannotWriteDoesNotStopTheOthers) {
   });
 }
 
+TEST(SitesScenario, ASlowPeerDoesNotStopTheOthers) {
+  for (const int sites : {2, 3}) {
+    play_linked({.sites = sites, .faults = Faults::network}, [&](Scenario& s) {
+      // The slow site prunes nothing, so it would send far more than the limit if it were asked for its metadata.
+      s.configure([&](SiteOptions& options) {
+        if (options.name != site_name(sites - 1)) options.metadata_limit = 12'000;
+      });
+      for (int request = 0; request < 100 && !s.failed(); ++request) {
+        if (request % 10 == 9) s.heal();
+        s.expect(s.at(a).accepts_writes());
+        serve_request(s, a, request);
+        s.turn();
+        isolate(s, sites - 1);
+        s.pass(Millis(300));
+      }
+    });
+  }
+}
+
+TEST(SitesScenario, ABulkLoadOverASlowSiteLinkDoesNotHoldBackTheRounds) {
+  play_linked({.faults = Faults::network}, [](Scenario& s) {
+    s.configure([](SiteOptions& options) { options.metadata_limit = 8000; });
+    s.partition(a, b);
+    for (int key = 0; s.at(a).data.store.metadata_bytes() < 7000; ++key) {
+      s.set(a, "loaded", {0, std::to_string(key)});
+      s.turn(Millis(20));
+    }
+    s.pass(Seconds(3));
+    s.heal();
+    s.pass(Seconds(4));
+    s.expect(s.at(a).data.store.metadata_bytes() == 0);
+  });
+}
+
 TEST(SitesScenario, ASecondPartitionKeepsARefreshedSessionEvenIfLiveDataFillsHalfOfTheLimit) {
   play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
     isolate(s, c);

@@ -99,7 +99,7 @@ void Primary::poll() {
   }
   const bool was_urgent = Pruner::is_urgent(world.sites[site].options, data.store);
   machine->poll();
-  world.has_pruned_urgently |= was_urgent && !before.empty();
+  world.has_pruned_urgently |= (was_urgent || machine->holds_rounds()) && !before.empty();
   for (const auto& [key, cells] : before) note_pruning(key, cells);
   end_event();
   Safeguards::check_after_poll(*this);
