@@ -15,7 +15,8 @@ using link::put_word;
 
 [[gnu::noinline]] inline void put_long_number(std::string& to, uint64_t number) { link::put_number(to, number); }
 
-// Most numbers are flags or short lengths, and appending one byte needs no call.
+// Most numbers are flags or short lengths, and appending one byte needs no call. The compiler stops inlining this in a large
+// unit, so the encoders that every write uses are marked `flatten`.
 inline void put_number(std::string& to, uint64_t number) {
   if (number < 0x80) return to.push_back(static_cast<char>(number));
   if (number >= 0x4000) return put_long_number(to, number);

@@ -236,12 +236,12 @@ void put_publication(std::string& to, const Publication& publication) {
 
 Publication read_publication(Decoder& from) { return {from.string(), from.string(), from.flag()}; }
 
-void begin_key_change(std::string& to, Key key, const KeyHeader& header) {
+[[gnu::flatten]] void begin_key_change(std::string& to, Key key, const KeyHeader& header) {
   put_key(to, key);
   put_sent_header(to, header);
 }
 
-void put_cell_change(std::string& to, Cell cell, const CellMetadata& metadata, KeyStore& values) {
+[[gnu::flatten]] void put_cell_change(std::string& to, Cell cell, const CellMetadata& metadata, KeyStore& values) {
   if (metadata.empty()) return;
   put_number(to, 1);
   put_cell(to, cell);

@@ -255,11 +255,11 @@ void KeyHeader::drop_settled(Round horizon) {
   string.drop_settled(horizon);
 }
 
-void put_metadata(std::string& to, const CellMetadata& metadata) {
+[[gnu::flatten]] void put_metadata(std::string& to, const CellMetadata& metadata) {
   put_cell_parts(to, metadata, metadata.cleared ? kCleared : 0, kShiftInCell);
 }
 
-void put_header(std::string& to, const KeyHeader& header) {
+[[gnu::flatten]] void put_header(std::string& to, const KeyHeader& header) {
   const std::optional<Put>& put = header.string.put;
   unsigned parts = (header.expiry ? kExpiry : 0) | (header.eviction ? kEviction : 0);
   if (header.clear) parts |= put && *header.clear == clear_of(*put) ? kClearIsPut : kClear;
@@ -268,7 +268,7 @@ void put_header(std::string& to, const KeyHeader& header) {
   put_key_parts(to, header, parts);
 }
 
-void put_sent_header(std::string& to, const KeyHeader& header) {
+[[gnu::flatten]] void put_sent_header(std::string& to, const KeyHeader& header) {
   unsigned parts = (header.clear ? kClear : 0) | (header.eviction ? kEviction : 0);
   if (header.expiry_stamp) parts |= kExpiryStamp | (header.expiry ? kExpiry : 0);
   put_number(to, parts);
@@ -329,7 +329,7 @@ bool is_settled_header(std::string_view bytes, Round horizon) {
   return !(parts & kWithOtherRounds) || load_header(bytes, horizon).empty();
 }
 
-void load_header(std::string_view bytes, Round horizon, KeyHeader& empty_header) {
+[[gnu::flatten]] void load_header(std::string_view bytes, Round horizon, KeyHeader& empty_header) {
   Decoder from(bytes);
   read_header(from, empty_header);
   empty_header.drop_settled(horizon);

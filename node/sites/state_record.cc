@@ -50,13 +50,13 @@ void StateRecordWriter::state_replaced() {
   keys_.clear();
 }
 
-void StateRecordWriter::add_cell(Key key, Cell cell, std::string_view bytes) {
+[[gnu::flatten]] void StateRecordWriter::add_cell(Key key, Cell cell, std::string_view bytes) {
   if (!std::exchange(within_key_, true)) put_key(keys_, key);
   put_cell(keys_, cell);
   put_string(keys_, bytes);
 }
 
-void StateRecordWriter::add_header(Key key, std::string_view bytes) {
+[[gnu::flatten]] void StateRecordWriter::add_header(Key key, std::string_view bytes) {
   add_cell(key, kStringCell, bytes);
   within_key_ = false;
 }
