@@ -75,8 +75,8 @@ class Pruner {
   uint64_t closed_links_ = 0;
   Peers peers_;
   Instant lagged_at_, had_room_at_;
-  size_t backlog_bytes_ =
-      0;  // what only urgent pruning can drop, as found by this scan and the urgent ones just before it
+  // What only urgent pruning can drop, as found by this scan and the urgent ones just before it.
+  size_t backlog_bytes_ = 0;
   bool holds_rounds_ = false;
   bool has_slow_peer_ = false;  // A linked peer has lagged while the rounds were held.
   bool urgent_ = false;
