@@ -68,10 +68,11 @@ def test_the_limit_holds_under_load_and_the_replica_follows(space, policy):
         thread.join()
     assert not failed, failed
     with primary.client() as client:
-        evicted = client.info("stats")["evicted_keys"]
-        assert evicted > 0
-        assert evicted + client.dbsize() == sum(written), "what was not evicted is there"
-        assert client.dbsize() > 1000, "no more went than had to"
+        # At the limit, any command can evict keys, so both counts are read in one transaction.
+        stats, kept = client.pipeline().info("stats").dbsize().execute()
+    assert stats["evicted_keys"] > 0
+    assert stats["evicted_keys"] + kept == sum(written), "what was not evicted is there"
+    assert kept > 1000, "no more went than had to"
     assert most < limit + MEGABYTE, f"{most - limit} bytes over the limit"
     # At the limit, even a new connection can evict a key, so the two digests could be of different moments.
     assert primary.cli("CONFIG", "SET", "maxmemory", "0").strip() == "OK"
