@@ -7,6 +7,7 @@ import contextlib
 import re
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import redis
@@ -181,6 +182,23 @@ def test_the_user_for_applications_works_but_cannot_administer() -> None:
             sed -i '/^user app/d; /^# The user for applications/d' /etc/holdfast/6379.conf
             redis-cli -a "$(cat /etc/holdfast/password)" acl setuser app -flushall""")
         assert "has its own permissions on db1" in members[0].run(f"! {INIT}")
+
+
+def test_init_waits_briefly_until_its_node_may_be_restarted() -> None:
+    with running_group() as (_, member, other, _), ThreadPoolExecutor() as background:
+        other.run("systemctl kill --signal STOP holdfast-sentinel@26379")
+        poll(lambda: "Do not stop a host now" in member.run("holdfast status", check=False), 60, "the sentinel is missed", 0.2)
+        assert member.run(INIT) == "Nothing needs to change.\n"
+
+        member.run("echo next >>/etc/holdfast/app-password; touch /tmp/init.log")
+        before = member.run(STATE)
+        assert "no host should be stopped now" in member.run(f"! {INIT}") and member.run(STATE) == before
+
+        init = background.submit(member.run, f"{INIT} >/tmp/init.log 2>&1", check=False)
+        poll(lambda: init.done() or "Waiting." in member.run("cat /tmp/init.log"), 60, "init waits", 0.05)
+        other.run("systemctl kill --signal CONT holdfast-sentinel@26379")
+        init.result()
+        assert "Restarted holdfast-node@6379" in member.run("cat /tmp/init.log")
 
 
 def test_new_names_add_and_remove_a_member() -> None:

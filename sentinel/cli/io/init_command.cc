@@ -19,7 +19,7 @@ namespace holdfast::sentinel::cli {
 
 namespace {
 
-constexpr Seconds kWaitForSentinel{30}, kWaitForNode{120};
+constexpr Seconds kWaitToStop{10}, kWaitForSentinel{30}, kWaitForNode{120};
 
 enum class PasswordSource : uint8_t { file, typed, generated };
 
@@ -138,6 +138,17 @@ void observe_group(const Request& request, InitFacts& facts) {
     facts.stop_obstacle = printable(group->value("may_stop_reason", ""));
 }
 
+// Each sentinel has its own view, so this host's may be a moment behind the one that let the previous host's `init` return.
+void wait_for_obstacle_to_pass(const Request& request, InitFacts& facts) {
+  complain("Waiting. " + facts.stop_obstacle.value_or(""));
+  const Service sentinel = services_to_init(request, facts).front();
+  const bool has_passed = wait_until(kWaitToStop, [&] {
+    const auto group = serving_group(sentinel);
+    return group && group->value("may_stop_host", false);
+  });
+  if (has_passed) facts.stop_obstacle.reset();
+}
+
 // A running member that accepts the password has ruled out a typo.
 Result<> confirm_password(const InitFacts& facts) {
   if (std::ranges::find(facts.other_nodes, Fault::none, &Probe::fault) != facts.other_nodes.end()) return {};
@@ -211,7 +222,11 @@ Result<int> init_command(const Request& request) {
   step = probe_other_nodes(request, facts);
   if (!step) return std::unexpected(step.error());
 
-  const auto plan = plan_init(request, facts);
+  auto plan = plan_init(request, facts);
+  if (plan && !plan->concerns.empty() && facts.stop_obstacle) {
+    wait_for_obstacle_to_pass(request, facts);
+    plan = plan_init(request, facts);
+  }
   if (!plan) return std::unexpected(plan.error());
   for (const std::string& concern : plan->concerns) complain(concern);
   if (!plan->concerns.empty()) step = confirm(request.yes);
