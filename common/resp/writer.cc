@@ -24,7 +24,7 @@ size_t step_after(size_t total) { return std::min(total, MemoryRoom::kStep); }
 
 // A hash table that grows takes a share of its size at once.
 bool Writer::has_room(size_t bytes, size_t total, MemoryRoom::Use use) {
-  const size_t later = claimed_ / 4 + (parts_ == nullptr ? 0 : parts_->size() * kPartBytes);
+  const size_t later = claimed_ / kClaimedPerSpareByte + (parts_ == nullptr ? 0 : parts_->size() * kPartBytes);
   const bool is_small = total + later <= MemoryRoom::kUnasked;
   return room_->has_room(bytes + later + step_after(total), is_small ? MemoryRoom::Use::small : use, was_short_);
 }

@@ -37,6 +37,8 @@ class Writer {
   void truncate_large_replies() { truncates_ = true; }
   // Returns whether `bytes` may be appended to the buffer. Writing them then asks for nothing more.
   bool reserve(size_t bytes) { return out_->size() + bytes <= granted_ || reserve_more(bytes); }
+  // For this many bytes that a command has claimed, one more byte stays free until it ends.
+  static constexpr size_t kClaimedPerSpareByte = 4;
   // Returns whether the command may allocate `bytes` outside of the buffer. If not, its reply is refused, and it must end
   // without changing any data.
   bool claim(size_t bytes) {

@@ -19,6 +19,8 @@ class MemoryGuard : public resp::MemoryRoom {
   bool measurement_due() const { return *allocated_ > measure_after_; }
   // Returns whether `bytes` more certainly fit the limit for reads. This is cheap, because it rarely measures.
   virtual bool has_ample_room(uint64_t bytes) = 0;
+  // Returns the resident memory. Near the limit, the allocator first returns its free pages.
+  virtual uint64_t resident_bytes() = 0;
   // Updates the budget. It neither changes the dataset nor touches a client.
   virtual void measure() = 0;
   // Returns whether the client's request must wait for memory. The session is then resumed later.

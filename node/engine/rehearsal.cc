@@ -80,19 +80,37 @@ class Rehearsal {
 
   // Small keys are not worth remembering, and one command can remove millions of them.
   void remove(std::string_view key) {
+    estimated_ -= take_result(key);
     if (bytes_of(origin_of(key)) >= MemoryRoom::kUnaskedInCrowd) origins_[{exec_.db(), key}].reset();
   }
 
   // Whether RENAMENX will succeed is unknown, so the larger value counts.
   void rename(bool replaces) {
     const Source source = origin_of(words_[1]);
-    if (replaces) remove(words_[1]);
+    const size_t result = take_result(words_[1]);
+    if (replaces) {
+      remove(words_[1]);
+      replace_result(words_[2], result);
+    }
     if (replaces || bytes_of(source) > bytes_of(origin_of(words_[2]))) origins_[{exec_.db(), words_[2]}] = source;
   }
 
   void store(std::string_view target, Source source) {
     origins_[{exec_.db(), target}] = source;
     estimated_ += bytes_of(source);
+    peak_ = std::max(peak_, estimated_);  // The old value is freed only after the new one has been built.
+    replace_result(target, bytes_of(source));
+  }
+
+  // Forgets the result that the transaction has stored in this key, and returns its size.
+  size_t take_result(std::string_view key) {
+    const auto taken = results_.extract({exec_.db(), key});
+    return taken ? taken.mapped() : 0;
+  }
+
+  void replace_result(std::string_view key, size_t bytes) {
+    estimated_ -= take_result(key);
+    if (bytes > 0) results_[{exec_.db(), key}] = bytes;
   }
 
   void select(int64_t db) {
@@ -130,11 +148,11 @@ class Rehearsal {
 
   // The real run measures again, so it needs some slack.
   bool rest_fits(size_t replied) {
-    const size_t total = (runs_reads_ ? replied : bound_) + estimated_;
+    const size_t written = std::max(peak_, estimated_), total = (runs_reads_ ? replied : bound_) + written;
     if (total <= MemoryRoom::kUnaskedInCrowd) return true;
     if (!runs_reads_) return guard_.has_ample_room(total + 2 * MemoryRoom::kStep);
     const auto use = total <= MemoryRoom::kUnasked ? MemoryRoom::Use::small : MemoryRoom::Use::work;
-    return guard_.has_room(estimated_ + std::min(2 * total, 3 * MemoryRoom::kStep), use, false);
+    return guard_.has_room(written + std::min(2 * total, 3 * MemoryRoom::kStep), use, false);
   }
 
   Source largest_source(const Request& request) const {
@@ -166,9 +184,11 @@ class Rehearsal {
   MemoryGuard& guard_;
   const bool runs_reads_;
   size_t estimated_;  // for the writes
+  size_t peak_ = 0;   // of that estimate, which falls when a result is removed
   size_t bound_ = 0;  // of the reads' replies
   std::vector<std::string_view> words_;
   std::map<std::pair<int, std::string_view>, Source> origins_;  // by database and key
+  std::map<std::pair<int, std::string_view>, size_t> results_;  // the sizes of the stored results, likewise
 };
 
 }  // namespace

@@ -12,6 +12,8 @@ namespace {
 
 using resp::MemoryRoom;
 
+constexpr size_t kFraming = 12;  // of a word
+
 struct WriteCost {
   size_t propagated = 0;  // for each copy
   size_t stored = 0;
@@ -19,7 +21,7 @@ struct WriteCost {
 
 // `shared_from`: the dataset and the sinks share a word of this length instead of copying it.
 WriteCost cost_of_write(const command::CommandSpec& spec, std::span<const std::string_view> words, size_t shared_from) {
-  constexpr size_t kFraming = 12, kElementOverhead = 32;
+  constexpr size_t kElementOverhead = 32;
   size_t bytes = 0;
   for (const std::string_view word : words) bytes += word.size() < shared_from ? word.size() : 0;
   return {.propagated = bytes + words.size() * kFraming,
@@ -32,9 +34,19 @@ size_t copies_of_writes(Node& node) {
   return (effects.wanted_by(Effects::SinkKind::stream) ? 2U : 0U) + (node.persistence().aof_enabled() ? 1U : 0U);
 }
 
+// Returns what a replica's queue takes for a command besides its words. The queue is resident twice while it grows.
+size_t queue_overhead(Node& node) {
+  constexpr size_t kSlack = 96;  // for its allocations, and for a longer form such as PEXPIREAT
+  return node.effects().wanted_by(Effects::SinkKind::stream) ? 2 * sizeof(OwnedCommand) + kSlack : 0;
+}
+
 UnitMemory* running_unit(Node& node, bool limited) { return limited ? node.evictor().guard()->unit : nullptr; }
 
 }  // namespace
+
+size_t propagation_bytes(Node& node, size_t words, size_t bytes) {
+  return copies_of_writes(node) * (bytes + words * kFraming) + queue_overhead(node);
+}
 
 UnitMemory::UnitMemory(Node& node, Origin origin, bool may_write)
     : node_(node),
@@ -85,9 +97,27 @@ bool UnitMemory::admits_transaction(std::span<const OwnedCommand> commands) {
   return reserve(written_, largest_, stored_);
 }
 
+// A replica queues all writes before it runs the first, so it does not get the memory that they free here. A client's
+// transaction needs no such check, because this node has queued it too.
+bool UnitMemory::fits_replica(const Request& write, size_t bytes) {
+  const size_t overhead = queue_overhead(node_);
+  if (overhead == 0) return true;
+  queued_ += overhead + 2 * bytes;
+  const bool stores = write.spec().has(command::kDenyOom);
+  has_removed_ |= !stores;
+  // Refusing a store after a removal could lose the data that the script is moving.
+  if (queued_ < checked_ + MemoryRoom::kStep || (stores && has_removed_)) return true;
+  MemoryGuard& guard = *node_.evictor().guard();
+  checked_ = queued_;
+  const uint64_t resident = guard.resident_bytes();
+  resident_ = std::max(resident_, resident - std::min<uint64_t>(resident, written_));
+  return guard.budget().fits_request(resident_ + queued_ + MemoryRoom::kStep, true);
+}
+
 bool UnitMemory::admits_write(const Request& write) {
   if (!limited_) return true;
   const WriteCost cost = cost_of_write(write.spec(), write.args, SIZE_MAX);
+  if (!whole_.fits_replica(write, cost.propagated)) return false;
   const size_t written = whole_.written_ + cost.propagated, largest = std::max(whole_.largest_, cost.propagated);
   const size_t needed = cost.stored + cost.propagated;
   if (needed <= whole_.unasked_) {

@@ -18,6 +18,9 @@ namespace holdfast::node {
 
 class Node;
 
+// Returns the memory that the AOF and the replicas need for one of many commands that are propagated together.
+size_t propagation_bytes(Node& node, size_t words, size_t bytes);
+
 class UnitMemory {
  public:
   // Lives as long as EXEC or a script runs. A script inside EXEC shares the transaction's state.
@@ -52,6 +55,7 @@ class UnitMemory {
  private:
   std::optional<std::string> refusal_to_change(const Request& request) const;
   bool reserve(size_t written, size_t largest, size_t needed_now);
+  bool fits_replica(const Request& write, size_t bytes);
 
   Node& node_;
   const bool limited_;
@@ -61,6 +65,9 @@ class UnitMemory {
   size_t unasked_ = resp::MemoryRoom::kStep;  // what a script may write before it asks again
   size_t moved_ = 0;                          // what this script had read at its first removal
   size_t stored_ = 0;
+  size_t queued_ = 0, checked_ = 0;  // what a script's writes take on a replica, now and at the last check
+  uint64_t resident_ = 0;            // the most at any such check, without the pending effects
+  bool has_removed_ = false;
   bool stopped_ = false;
 };
 

@@ -208,6 +208,16 @@ def test_a_transaction_is_not_discarded_for_data_that_it_does_not_read(space: Wo
         assert transaction(client, "DEL k", "RPUSH k job", "LRANGE k 0 -1") == [1, 1, ["job"]]
 
 
+@pytest.mark.parametrize("after", ["DEL tmp", "RENAME tmp result", "PING"])
+def test_a_transaction_can_reuse_a_temporary_key(space: Workspace, containers: Containers, after: str) -> None:
+    with connect(space, containers) as client:
+        client("SADD", "k", *texts(2000, 1000))
+        assert transaction(client, *["SUNIONSTORE tmp k", after] * 100)[::2] == [2000] * 100
+        before = client("DEBUG DIGEST")
+        kept = itertools.chain.from_iterable(("SUNIONSTORE tmp k", f"RENAME tmp kept{i}") for i in range(100))
+        assert transaction(client, *kept).startswith("EXECABORT") and client("DEBUG DIGEST") == before
+
+
 def test_a_reply_of_a_few_megabytes_does_not_take_the_margin(space: Workspace, containers: Containers) -> None:
     """A buffer that doubles takes up to three times its size. The script's memory leaves less and less room for that."""
     script = "local s, t = ('x'):rep(970), {} for i = 1, ARGV[1] do t[i] = s .. i end "
@@ -272,6 +282,43 @@ def test_many_writes_in_one_unit_leave_room_for_the_aof_and_a_replica(space: Wor
     replica.kill()
     with PlainClient(primary.port) as client:
         assert (client("DEBUG LOADAOF"), client("DEBUG DIGEST")) == ("OK", digest)
+
+
+@contextlib.contextmanager
+def replicated(space: Workspace, containers: Containers) -> Iterator[PlainClient]:
+    """Yields a client of a primary with an AOF, and then checks that a replica with the same limit has followed."""
+    conf = NODE + "maxmemory 75%\nappendonly yes\nauto-aof-rewrite-percentage 0\nrepl-diskless-sync-delay 0\n"
+    primary = space.node("primary", conf, prefix=containers.prefix)
+    replica = space.node("replica", conf + f"replicaof 127.0.0.1 {primary.port}\n", prefix=containers.prefix)
+    with PlainClient(primary.port) as client, PlainClient(replica.port) as reader:
+        poll(lambda: "master_link_status:up" in reader("INFO replication"), 30, "the replica is in sync")
+        yield client
+        assert client("WAIT 1 60000") == 1
+        assert reader("DEBUG DIGEST") == client("DEBUG DIGEST")
+
+
+@pytest.mark.parametrize("write", ["'DEL', key", "'EXPIRE', key, 3600"], ids=["del", "expire"])
+def test_a_script_of_small_writes_leaves_room_for_the_queue_of_a_replica(space: Workspace, containers: Containers, write: str) -> None:
+    script = f"for i = 0, ARGV[1] - 1 do local key = 'session:' .. (1e7 + i * 7919 % ARGV[2]) redis.call({write}) end return 1"
+    with replicated(space, containers) as client:
+        count = 0
+        while used_memory(client) < LIMIT_MB * MB * 0.65:
+            client("MSET", *itertools.chain.from_iterable((f"session:{10**7 + count + i}", "v" * 100) for i in range(2000)))
+            count += 2000
+        assert [client("EVAL", script, 0, 20_000, count), client("WAIT 1 60000")] == [1, 1]
+        assert "earlier writes remain" in client("EVAL", script, 0, count, count)
+
+
+def test_a_backlog_of_small_entries_leaves_room_for_a_replica(space: Workspace, containers: Containers) -> None:
+    key, group, consumer = "orders:events:v2", "billing-service-workers", "billing-worker-7d9f8b6c54-x2k9p"
+    with replicated(space, containers) as client:
+        client(f"XGROUP CREATE {key} {group} 0 MKSTREAM")
+        for _ in range(30):
+            client("EVAL", "for i = 1, 5000 do redis.call('XADD', KEYS[1], '*', 'user', i) end", 1, key)
+        parts = []
+        while client("WAIT 1 60000") == 1 and (reply := client(f"XREADGROUP GROUP {group} {consumer} STREAMS {key} >")):
+            parts.append(len(reply[0][1]))
+        assert len(parts) > 1 and sum(parts) == 150_000
 
 
 def test_a_long_string_arrives_without_copies_after_a_medium_one(space: Workspace, containers: Containers) -> None:

@@ -4,6 +4,7 @@
 
 #include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
+#include "node/engine/unit_memory.h"
 
 namespace holdfast::node {
 
@@ -102,6 +103,12 @@ void reply_no_group(Call& call, std::string_view key, std::string_view group, st
 int64_t elapsed_ms(int64_t now_ms, int64_t then_ms) {
   const auto difference = static_cast<int64_t>(static_cast<uint64_t>(now_ms) - static_cast<uint64_t>(then_ms));
   return std::max<int64_t>(difference, 0);
+}
+
+size_t delivery_bytes(Call& call, std::string_view key, std::string_view group_name, std::string_view consumer) {
+  constexpr size_t kPendingEntryBytes = 512, kClaimWords = 14, kClaimBytesBesideNames = 90;
+  const size_t bytes = kClaimBytesBesideNames + key.size() + group_name.size() + consumer.size();
+  return kPendingEntryBytes + resp::Writer::kClaimedPerSpareByte * propagation_bytes(call.node, kClaimWords, bytes);
 }
 
 void propagate_claim(Call& call, std::string_view key, std::string_view group_name, const StreamGroup& group,

@@ -59,6 +59,9 @@ size_t edit_groups(Call& call, const Dict::Place& place, Change&& change) {
 // Returns the milliseconds from `then_ms` to `now_ms`, or 0 if `then_ms` is in the future or the difference overflows.
 int64_t elapsed_ms(int64_t now_ms, int64_t then_ms);
 
+// Returns what to claim from the reply for each delivery, so that its XCLAIM fits the AOF and the replicas.
+size_t delivery_bytes(Call& call, std::string_view key, std::string_view group_name, std::string_view consumer);
+
 // Propagate deliveries in place of the command.
 void propagate_claim(Call& call, std::string_view key, std::string_view group_name, const StreamGroup& group,
                      std::string_view consumer, StreamId id, const PendingEntry& entry);

@@ -143,9 +143,9 @@ class Claims {
 
   // Returns whether there is memory for another entry and its XCLAIM. If not, the reply ends here, as with COUNT.
   bool has_room() {
-    constexpr size_t kClaimBytes = 2048;  // The writer keeps a quarter free, for the AOF and the replicas.
     if (call_.reply.refused()) return false;
-    if (std::exchange(claimed_for_, changes_) == changes_ || call_.reply.claim(kClaimBytes)) return true;
+    if (std::exchange(claimed_for_, changes_) == changes_) return true;
+    if (call_.reply.claim(delivery_bytes(call_, key(), group_name(), consumer_name()))) return true;
     call_.reply.take_back(call_.reply.buffer().size());
     return false;
   }

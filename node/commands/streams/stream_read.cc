@@ -237,7 +237,7 @@ void claim_idle(Call& call, const ReadRequest& request, std::string_view key, co
 
 void deliver(Call& call, const ReadRequest& request, std::string_view key, const StreamObject& stream,
              StreamGroup& group, StreamConsumer& consumer, const std::vector<StreamId>& idle) {
-  constexpr size_t kDeliveryBytes = 512;  // a pending entry, and its XCLAIM for the AOF and the replicas
+  const size_t entry_bytes = request.no_ack ? 0 : delivery_bytes(call, key, request.group, consumer.name);
   const size_t mark = call.reply.begin_deferred();
   const int64_t now_ms = call.now_ms();
   claim_idle(call, request, key, stream, group, consumer, idle);
@@ -252,7 +252,7 @@ void deliver(Call& call, const ReadRequest& request, std::string_view key, const
       call.reply.integer(0);
     }
     // When memory runs short, the consumer gets the entries so far, as with COUNT. The others wait for its next read.
-    if (!call.reply.claim(request.no_ack ? 0 : kDeliveryBytes) || call.reply.refused()) {
+    if (!call.reply.claim(entry_bytes) || call.reply.refused()) {
       if (count > idle.size()) call.reply.take_back(entry_begin);
       break;
     }

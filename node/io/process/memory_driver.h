@@ -39,6 +39,7 @@ class MemoryDriver final : public MemoryGuard {
   bool has_room_for_request(std::string_view command, size_t arguments, size_t bytes) override;
   bool is_crowded() override;
   bool has_ample_room(uint64_t bytes) override;
+  uint64_t resident_bytes() override { return resident_after_purge(0); }
 
  private:
   struct Held {
