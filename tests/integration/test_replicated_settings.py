@@ -483,7 +483,7 @@ def test_no_command_locks_out_the_members(space: Workspace) -> None:
     succeed(group.sentinels[0], "SENTINEL SET myprimary auth-pass new")
     poll(lambda: call(primary, "CLIENT KILL USER watcher"), 30, "the sentinel has logged in")
     poll(lambda: call(primary, "ACL SETUSER watcher <old") == "OK", 30, "the old password is no longer in use")
-    poll(lambda: re.search("name=sentinel-.*-cmd", call(primary, "CLIENT LIST")), 30, "the sentinel has logged in again")
+    poll(lambda: re.search(r"name=sentinel-\w+-cmd ", call(primary, "CLIENT LIST")), 30, "the sentinel has logged in again")
     assert "lock the sentinel" in call(primary, "SETTINGS RESET ALL")
     poll(lambda: call(replica, "AUTH watcher old").startswith("WRONGPASS"), 30, "the replica has the change")
     assert call(replica, "AUTH copier old") == "OK"
