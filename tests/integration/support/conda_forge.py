@@ -27,6 +27,16 @@ def installed(name, packages, variable):
     return KEPT / name
 
 
+def peer_program(package: str, program: str, name: str = "") -> pathlib.Path:
+    """Returns a program of a package like `rclone=1.73.3`. HOLDFAST_PEERS may provide it, in a directory called `name` or like the package."""
+    path = pathlib.Path(name or package) / "bin" / program
+    if given := os.environ.get("HOLDFAST_PEERS"):
+        if not (pathlib.Path(given) / path).exists():
+            missing_peer(f"HOLDFAST_PEERS has no {path}")
+        return pathlib.Path(given) / path
+    return installed(name or package, [package], "HOLDFAST_PEERS").parent / path
+
+
 def kubernetes_programs(*packages):
     """Returns the directory with the programs of these packages, which HOLDFAST_KUBERNETES_BIN may name."""
     if given := os.environ.get("HOLDFAST_KUBERNETES_BIN"):

@@ -4,19 +4,10 @@ HOLDFAST_PEERS names a folder that holds them, as redis=8.8.0/bin/redis-server o
 that variable, micromamba installs them from conda-forge. A test whose server is missing is skipped, except in CI, where it fails.
 """
 
-import os
-import pathlib
-
-from conda_forge import installed
-from tiers import missing_peer
+from conda_forge import peer_program
 
 
 def newer_server(name):
     """Returns the program of a server that is named like `redis=8.8.0`."""
     maker, version = name.split("=")
-    program = pathlib.Path(name) / "bin" / f"{maker}-server"
-    if given := os.environ.get("HOLDFAST_PEERS"):
-        if not (pathlib.Path(given) / program).exists():
-            missing_peer(f"HOLDFAST_PEERS has no {program}")
-        return pathlib.Path(given) / program
-    return installed(name, [f"{maker}-server={version}"], "HOLDFAST_PEERS").parent / program
+    return peer_program(f"{maker}-server={version}", f"{maker}-server", name)
