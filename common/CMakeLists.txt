@@ -36,3 +36,8 @@ holdfast_library(common/server ASIO DEPENDS common/base common/memory common/tim
                  common/trunk common/session)
 holdfast_library(common/handlers DEPENDS common/base common/log common/command common/access common/config
                  common/session common/server)
+
+holdfast_unit(common_backup)
+holdfast_library(common/archive DEPENDS common/base common/fs common/resp LIBRARIES zstd)
+holdfast_library(common/archive/io DEPENDS common/base common/time common/fs common/archive common/net
+                 LIBRARIES nlohmann_json::nlohmann_json)

@@ -1,0 +1,39 @@
+// Reads an archive's files, to restore a moment or to verify them. Every call blocks until it is done.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/archive/catalog.h"
+#include "common/archive/io/store.h"
+#include "common/base/result.h"
+
+namespace holdfast::archive {
+
+// Receives the number of stored bytes that have been read so far, and their total. An error ends the work with that error.
+using Progress = std::function<Result<>(uint64_t done, uint64_t total)>;
+
+struct Retrieved {
+  PeriodName period;
+  RunId branch;
+  Second time = 0;  // the second that was restored, or the one during which the flush arrived
+  // The data is as of this second. It is earlier than `time` if the archiver was disconnected then.
+  Second as_of = 0;
+  std::optional<int> flushed_database;  // set if the moment is before a FLUSHDB
+  std::vector<DamagedFile> damaged;     // files that could not be used, although others made up for them
+};
+
+// Writes the dataset at that moment into `directory`, which must exist and be empty, as an AOF with the default file names
+// (appendonly.aof.manifest). Downloads pass through `scratch`, which must exist. An error is a complete message. After
+// one, the directory may hold incomplete files.
+Result<Retrieved> retrieve(Store& store, Catalog catalog, const Moment& moment, const std::string& directory,
+                           const std::string& scratch, const Progress& progress);
+
+// Reads every file, and returns those that are damaged or missing. `catalog` then describes what can still be restored.
+Result<std::vector<DamagedFile>> verify(Store& store, Catalog& catalog, const std::string& scratch,
+                                        const Progress& progress);
+
+}  // namespace holdfast::archive
