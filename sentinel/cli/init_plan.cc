@@ -28,14 +28,10 @@ bool is_unused(const Service& service, const InitFacts& facts) {
   return directives.empty() || directives == ConfigText(found_in(facts.package_samples, service.role)).all({});
 }
 
-std::string configured_group(const Service& service) {
-  return service.config.value(service.role == Role::proxy ? "proxy-group" : "group-name");
-}
-
 // Returns whether the config file stems from the recommended samples, so that init can update it in place.
 bool is_recommended(const Service& service) {
   const char* option = service.role == Role::proxy ? "sentinel-pass-file" : "requirepass-file";
-  return !configured_group(service).empty() && service.config.value(option) == password_files_of(service).admin;
+  return !service.group().empty() && service.config.value(option) == password_files_of(service).admin;
 }
 
 bool lists_this_host(const std::vector<std::string>& members, const InitFacts& facts) {
@@ -73,7 +69,7 @@ Service proxy_to_init(const Request& request, const InitFacts& facts) {
   std::ranges::stable_partition(proxies, [&](const Service& proxy) { return lists_any_of(proxy, request.operands); });
   for (const Service& proxy : proxies) {
     const bool matches = (request.port == 0 || request.port == proxy.config.port("port", kNodePort)) &&
-                         (request.group.empty() || request.group == configured_group(proxy));
+                         (request.group.empty() || request.group == proxy.group());
     if (matches) return proxy;
   }
   const UnitState node = found_in(facts.units, installed_service(Role::node, std::to_string(kNodePort)).unit);
@@ -139,7 +135,7 @@ class Planner {
   Result<> choose_group() {
     group_ = request_.group;
     for (const Service& service : present_) {
-      const std::string configured = configured_group(service);
+      const std::string configured = service.group();
       if (!is_recommended(service)) {
         if (service.role == Role::proxy || configured.empty()) continue;
         return fail("{} joins a group without using {}, so init cannot maintain it. Edit its group-members yourself.",
@@ -491,7 +487,7 @@ PasswordFiles password_files_to_init(const Request& request, const InitFacts& fa
   std::erase_if(sharers,
                 [](const Service& one) { return !is_recommended(one) || !password_files_of(one).are_shared(); });
   const auto has_same_group = [&](const Service& one) {
-    return (request.group.empty() || request.group == configured_group(one)) &&
+    return (request.group.empty() || request.group == one.group()) &&
            (lists_any_of(one, request.operands) ||
             (one.role == Role::node && lists_this_host(request.operands, facts)));
   };

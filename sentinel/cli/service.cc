@@ -8,7 +8,14 @@
 namespace holdfast::sentinel::cli {
 
 std::string_view name_of(Role role) {
-  return role == Role::node ? "node" : role == Role::sentinel ? "sentinel" : "proxy";
+  return role == Role::node ? "node" : role == Role::sentinel ? "sentinel" : role == Role::proxy ? "proxy" : "archive";
+}
+
+std::string_view noun_of(Role role) { return role == Role::archive ? "archiver" : name_of(role); }
+
+std::string Service::group() const {
+  if (role != Role::archive) return config.value(role == Role::proxy ? "proxy-group" : "group-name");
+  return config.has("archive-group") ? config.value("archive-group") : "mymaster";
 }
 
 uint16_t Service::member_port() const {
@@ -18,7 +25,8 @@ uint16_t Service::member_port() const {
 }
 
 std::vector<uint16_t> Service::listening_ports() const {
-  std::vector<uint16_t> ports = {config.port("port", role == Role::sentinel ? kSentinelPort : kNodePort)};
+  std::vector<uint16_t> ports;
+  if (role != Role::archive) ports.push_back(config.port("port", role == Role::sentinel ? kSentinelPort : kNodePort));
   for (const char* name : {"tls-port", "http-port", "proxy-read-port", "proxy-read-tls-port"}) {
     ports.push_back(config.port(name));
   }
@@ -36,21 +44,22 @@ std::string Service::path_of(const std::string& option) const {
   return path.empty() || path.starts_with('/') ? path : join_path(data_directory(), path);
 }
 
-std::string Service::title() const { return unit.empty() ? fmt::format("The {}", name_of(role)) : unit; }
+std::string Service::title() const { return unit.empty() ? fmt::format("The {}", noun_of(role)) : unit; }
 
 Service installed_service(Role role, std::string_view instance) {
-  const bool is_proxy = role == Role::proxy;
+  const bool has_prefix = role == Role::proxy || role == Role::archive;
+  const std::string stem = has_prefix ? fmt::format("{}-{}", name_of(role), instance) : std::string(instance);
   return {.role = role,
           .unit = fmt::format("holdfast-{}@{}", name_of(role), instance),
-          .config_file = fmt::format("{}/{}{}.conf", kConfigDirectory, is_proxy ? "proxy-" : "", instance),
-          .directory = is_proxy ? kConfigDirectory : fmt::format("/var/lib/holdfast/{}", instance),
+          .config_file = fmt::format("{}/{}.conf", kConfigDirectory, stem),
+          .directory = role == Role::proxy ? kConfigDirectory : "/var/lib/holdfast/" + stem,
           .config = ConfigText()};
 }
 
 std::optional<Service> service_of_unit(std::string_view unit) {
   constexpr std::string_view kSuffix = ".service";
   if (unit.ends_with(kSuffix)) unit.remove_suffix(kSuffix.size());
-  for (const Role role : {Role::sentinel, Role::proxy, Role::node}) {
+  for (const Role role : {Role::sentinel, Role::proxy, Role::archive, Role::node}) {
     const std::string prefix = fmt::format("holdfast-{}@", name_of(role));
     if (unit.starts_with(prefix) && unit != prefix) return installed_service(role, unit.substr(prefix.size()));
   }
@@ -59,10 +68,13 @@ std::optional<Service> service_of_unit(std::string_view unit) {
 
 Role role_of_config(const ConfigText& config, std::string_view path) {
   if (config.has("proxy-group") || config.has("proxy-sentinel")) return Role::proxy;
+  if (config.has("archive-to") || config.has("archive-sentinel") || config.has("archive-node")) return Role::archive;
   const std::string_view name = path.substr(path.rfind('/') + 1);
   const bool is_sentinel = config.has("sentinel") || config.port("port") == kSentinelPort || name.contains("sentinel");
   return is_sentinel ? Role::sentinel : Role::node;
 }
+
+const char* sentinel_option(Role role) { return role == Role::archive ? "archive-sentinel" : "proxy-sentinel"; }
 
 std::vector<std::string> listed_members(const ConfigText& config) {
   std::vector<std::string> members;
@@ -71,8 +83,10 @@ std::vector<std::string> listed_members(const ConfigText& config) {
       if (!entry.empty()) members.emplace_back(entry);
     }
   }
-  for (const config::Words& sentinel : config.all({"proxy-sentinel"})) {
-    if (!sentinel.empty()) members.push_back(sentinel.front());
+  for (const Role role : {Role::proxy, Role::archive}) {
+    for (const config::Words& sentinel : config.all({sentinel_option(role)})) {
+      if (!sentinel.empty()) members.push_back(sentinel.front());
+    }
   }
   return members;
 }

@@ -1,4 +1,4 @@
-// A node, sentinel or proxy of this host, and the names that the package gives to its files. Pure.
+// A node, sentinel, proxy or archiver of this host, and the names that the package gives to its files. Pure.
 #pragma once
 
 #include <cstdint>
@@ -11,18 +11,16 @@
 
 namespace holdfast::sentinel::cli {
 
-enum class Role : uint8_t {
-  sentinel,
-  proxy,
-  node
-};  // A sentinel's config file says most about the group, a node's least.
+// A sentinel's config file says most about the group, a node's least.
+enum class Role : uint8_t { sentinel, proxy, archive, node };
 
 inline constexpr uint16_t kNodePort = 6379, kSentinelPort = 26379;
 inline constexpr uint16_t kSecondProxyPort = 7379;  // where a node, or Redis, may already have 6379
 inline constexpr const char* kConfigDirectory = "/etc/holdfast";
 inline constexpr const char* kServiceUser = "holdfast";
 
-std::string_view name_of(Role role);
+std::string_view name_of(Role role);  // as in the names of units and files
+std::string_view noun_of(Role role);  // for messages
 
 struct Service {
   Role role = Role::node;
@@ -31,6 +29,8 @@ struct Service {
   std::string directory;  // in which the process starts
   ConfigText config;
 
+  // Returns the name of its group, or "" for a node or sentinel that has not joined one.
+  std::string group() const;
   // Returns the port on which other members connect to it.
   uint16_t member_port() const;
   std::vector<uint16_t> listening_ports() const;
@@ -40,13 +40,16 @@ struct Service {
   std::string title() const;  // for messages
 };
 
+// The instance is a port, or for an archiver the group's name.
 Service installed_service(Role role, std::string_view instance);
 // Takes a name such as "holdfast-node@6379.service". Returns nothing for other units.
 std::optional<Service> service_of_unit(std::string_view unit);
 // Guesses which program a config file is for.
 Role role_of_config(const ConfigText& config, std::string_view path);
 
-// Returns the entries of group-members, or the hosts of a proxy's sentinels.
+// Returns the option with which a proxy or an archiver names a sentinel.
+const char* sentinel_option(Role role);
+// Returns the entries of group-members, or the hosts of a proxy's or an archiver's sentinels.
 std::vector<std::string> listed_members(const ConfigText& config);
 
 }  // namespace holdfast::sentinel::cli

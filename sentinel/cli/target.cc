@@ -13,10 +13,6 @@ namespace holdfast::sentinel::cli {
 
 namespace {
 
-std::string group_of(const Service& service) {
-  return service.config.value(service.role == Role::proxy ? "proxy-group" : "group-name");
-}
-
 // Returns the last word of the last line that begins with these words.
 std::string last_word(const ConfigText& config, const config::Words& prefix) {
   const std::vector<config::Words> lines = config.all(prefix);
@@ -33,23 +29,27 @@ void add_server(std::vector<Server>& servers, const Server& server) {
   if (std::ranges::find(servers, server.address, &Server::address) == servers.end()) servers.push_back(server);
 }
 
-void add_sentinel_at(Target& target, const std::string& host, std::string_view port) {
+void add_server_at(Target& target, Role role, const std::string& host, std::string_view port) {
   const auto number = parse_uint64(port);
   if (!number || *number > UINT16_MAX) return;
-  add_server(target.sentinels, {host, Role::sentinel, {host, static_cast<uint16_t>(*number)}});
+  add_server(role == Role::node ? target.nodes : target.sentinels,
+             {host, role, {host, static_cast<uint16_t>(*number)}});
 }
 
 void add_servers(Target& target, const Service& service) {
   const ConfigText& config = service.config;
   const bool is_sentinel = service.role == Role::sentinel;
   if (is_sentinel) add_server(target.sentinels, {"", Role::sentinel, {own_address(config), service.member_port()}});
-  for (const config::Words& words : config.all({"proxy-sentinel"})) {
-    if (words.size() == 2) add_sentinel_at(target, words[0], words[1]);
+  for (const config::Words& words : config.all({sentinel_option(service.role)})) {
+    if (words.size() == 2) add_server_at(target, Role::sentinel, words[0], words[1]);
+  }
+  for (const config::Words& words : config.all({"archive-node"})) {
+    if (words.size() == 2) add_server_at(target, Role::node, words[0], words[1]);
   }
   if (!config.has("group-members")) {
     for (const config::Words& words : config.all({"sentinel", "known-sentinel"})) {
       if (words.size() > 2 && (target.group.empty() || words[0] == target.group)) {
-        add_sentinel_at(target, words[1], words[2]);
+        add_server_at(target, Role::sentinel, words[1], words[2]);
       }
     }
     return;
@@ -70,9 +70,11 @@ std::array<Credentials, 2> credentials_of(const Service& service, const std::str
   const ConfigText& config = service.config;
   const Credentials own{"", config.value("requirepass"), service.path_of("requirepass-file")};
   if (service.role == Role::node) return {config.has("group-name") ? own : Credentials(), own};
-  if (service.role == Role::proxy) {
+  if (service.role != Role::sentinel) {
     return {{{config.value("sentinel-user"), config.value("sentinel-pass"), service.path_of("sentinel-pass-file")},
-             {"", "", service.path_of("masterauth-file")}}};
+             service.role == Role::proxy ? Credentials{"", "", service.path_of("masterauth-file")}
+                                         : Credentials{config.value("masteruser"), config.value("masterauth"),
+                                                       service.path_of("masterauth-file")}}};
   }
   const auto of_group = [&](const char* name) {
     return last_word(config, group.empty() ? config::Words{"sentinel", name} : config::Words{"sentinel", name, group});
@@ -142,15 +144,16 @@ Result<Server> node_at(const std::string& address) {
 
 Result<Target> target_of(std::span<const Service> services, const Request& request) {
   std::vector<Service> ordered(services.begin(), services.end());
-  // The proxy of a second group comes last, and may have the same group name.
+  // The proxy or archiver of a second group comes last, and may have the same group name.
   std::ranges::stable_sort(
       ordered, {}, [](const Service& one) { return std::pair(!password_files_of(one).are_shared(), one.role); });
   Target target{.group = request.group};
-  if (target.group.empty() && !ordered.empty()) target.group = group_of(ordered.front());
-  const bool known = std::ranges::any_of(ordered, [&](const Service& one) { return group_of(one) == target.group; });
+  if (target.group.empty() && !ordered.empty()) target.group = ordered.front().group();
+  const bool known = std::ranges::any_of(ordered, [&](const Service& one) { return one.group() == target.group; });
   for (const Service& service : ordered) {
-    if (known && !group_of(service).empty() && group_of(service) != target.group) continue;
+    if (known && !service.group().empty() && service.group() != target.group) continue;
     if (service.role == Role::proxy && !target.sentinels.empty() && !password_files_of(service).are_shared()) continue;
+    if (service.role == Role::archive && !target.sentinels.empty()) continue;
     add_servers(target, service);
     const auto [for_sentinels, for_nodes] = credentials_of(service, target.group);
     if (target.for_sentinels.empty()) target.for_sentinels = for_sentinels;

@@ -40,7 +40,8 @@ Server proxy_server(const Service& proxy);
 // Returns the node that --node names.
 Result<Server> node_at(const std::string& address);
 
-// The request's options override the files. Without any sentinel in them, the result has no sentinels.
+// The request's options override the files. Without any sentinel in them, the result has no sentinels. Its nodes
+// are then those of an archiver's archive-node, if there is one.
 Result<Target> target_of(std::span<const Service> services, const Request& request);
 
 }  // namespace holdfast::sentinel::cli

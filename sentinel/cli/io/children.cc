@@ -36,6 +36,9 @@ std::optional<Account> service_account() {
 }
 
 Launch launch_of(const Service& service) {
+  if (service.role == Role::archive) {
+    return {{programs_directory() + "/holdfast-node", "--archive", service.config_file}, service.directory};
+  }
   const char* program = service.role == Role::node ? "/holdfast-node" : "/holdfast-sentinel";
   Launch launch{{programs_directory() + program, service.config_file}, service.directory};
   if (service.role == Role::proxy) launch.arguments.emplace_back("--proxy");

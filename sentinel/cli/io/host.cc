@@ -53,7 +53,8 @@ Service plain_service(Role role, const std::string& config_file) {
   return {role, "", std::filesystem::absolute(config_file, error), std::filesystem::current_path(error), ConfigText()};
 }
 
-// All pods have all three files, so the container's first process tells which of them apply.
+// Members and proxies all have the same three files, so the container's first process tells which of them apply. The
+// archiver's pod has only its own file.
 std::vector<Service> pod_services() {
   PosixFileSystem fs;
   const auto in_chart = [](Role role) {
@@ -61,7 +62,7 @@ std::vector<Service> pod_services() {
   };
   const std::string first = read_whole_file(fs, "/proc/1/cmdline").value_or("");
   if (first.contains("--proxy") || first.contains("[proxy")) return {in_chart(Role::proxy)};
-  std::vector<Service> services = {in_chart(Role::sentinel), in_chart(Role::node)};
+  std::vector<Service> services = {in_chart(Role::sentinel), in_chart(Role::archive), in_chart(Role::node)};
   std::erase_if(services, [&](const Service& service) { return !fs.exists(service.config_file); });
   return services;
 }

@@ -17,7 +17,8 @@ std::string programs_directory();
 std::string default_dev_directory();
 bool has_systemd();
 
-// Returns the units of nodes, sentinels and proxies that are enabled or active, or that systemd keeps restarting.
+// Returns the units of nodes, sentinels, proxies and archivers that are enabled or active, or that systemd keeps
+// restarting.
 std::map<std::string, UnitState> read_units();
 
 // Returns the services of --config, or else of the systemd units, of the chart's pod, or of `holdfast dev`. Each one's

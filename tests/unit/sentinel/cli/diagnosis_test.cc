@@ -78,6 +78,29 @@ TEST(CliTarget, OptionsChooseAmongProxiesOrReplaceThem) {
   EXPECT_FALSE(target_of(services, {.host = "z:port"}));
 }
 
+TEST(CliTarget, AnArchiverNamesTheGroupOnlyIfNothingElseDoes) {
+  const Service archiver = configured(Role::archive, "shop",
+                                      "archive-group shop\narchive-sentinel x 1\nsentinel-pass s\nmasteruser u\n"
+                                      "masterauth-file pw\ntls-replication yes\ntls-cert-file /c\nhttp-port 9");
+  EXPECT_EQ(service_of_unit("holdfast-archive@shop.service").value().config_file, "/etc/holdfast/archive-shop.conf");
+  EXPECT_EQ(role_of_config(archiver.config, "sentinel.conf"), Role::archive);
+  EXPECT_THAT(archiver.listening_ports(), ElementsAre(9));
+  const Target alone = target_of({&archiver, 1}, {}).value();
+  EXPECT_EQ(alone.group, "shop");
+  EXPECT_THAT(alone.sentinels, ElementsAre(Field(&Server::address, Endpoint{"x", 1})));
+  EXPECT_EQ(alone.for_sentinels.password, "s");
+  EXPECT_EQ(alone.for_nodes.user, "u");
+  EXPECT_EQ(alone.for_nodes.password_file, "/var/lib/holdfast/archive-shop/pw");
+  EXPECT_EQ(alone.tls.value().cert_file, "/c");
+
+  const std::vector both = {archiver, configured(Role::proxy, "1", "proxy-group shop\nproxy-sentinel y 2")};
+  EXPECT_THAT(target_of(both, {}).value().sentinels, ElementsAre(Field(&Server::member, "y")));
+
+  const Service of_one_node = configured(Role::archive, "mymaster", "archive-node z 7000");
+  EXPECT_THAT(target_of({&of_one_node, 1}, {}).value().nodes,
+              ElementsAre(Field(&Server::address, Endpoint{"z", 7000})));
+}
+
 TEST(CliProbe, TellsAWrongPasswordFromOtherRefusals) {
   const Server server = server_of("db2", Role::sentinel);
   const access::Login login("", "pw");
