@@ -8,12 +8,13 @@ import pytest
 import recommended
 from certificates import Certificates
 from client_load import PASSWORD
-from guides import blocks, follow, only_block, outside, section
+from guides import blocks, follow, only_block, section
 from harness import poll
 from machine_network import Machines, start_holdfast
-from machines import available
+from machines import Machine, available
 
 pytestmark = [pytest.mark.ours, pytest.mark.skipif(available() is not None, reason=str(available()))]
+RESTORING = "docs/reference/restoring.md"
 
 
 def test_a_new_group_on_three_hosts_can_fail_over():
@@ -31,18 +32,21 @@ def test_a_new_group_on_three_hosts_can_fail_over():
         assert "3 of 3 sentinels are up" in machines[1].run("holdfast-sentinel --status")
 
 
-def test_backups_bring_the_data_back():
+def load_backup(primary: Machine) -> None:
+    """Types the guide's commands that replace the data with /srv/backup.rdb."""
+    page = "docs/operating/backups.md"
+    follow(page, [primary], password=PASSWORD, only=[next(block.number for block in blocks(page) if "dataset restore" in block.text)])
+
+
+def test_an_hourly_backup_brings_the_data_back():
     with Machines("db1") as (machine,):
-        start_holdfast([machine], "appendonly yes", "aof-timestamp-enabled yes", password=PASSWORD)
+        start_holdfast([machine], "appendonly yes", password=PASSWORD)
         (machine.root / "etc/holdfast/backup-6379.env").write_text(f"REDISCLI_AUTH='{PASSWORD}'\n")
         login = f"export REDISCLI_AUTH='{PASSWORD}'; "
         machine.run(login + "redis-cli mset cart:1 apples cart:2 pears other 3")
-        some_keys = '[ "$(redis-cli mget cart:1 cart:2 other | xargs)" = "apples pears" ]'
-        # The log tells seconds apart, no less: the mistake has to come in a later one than the data.
-        mistake = "written=$(date +%s); until [ $(date +%s) -gt $written ]; do sleep 0.1; done; redis-cli flushall"
-        page = "docs/operating/backups.md"
-        steps = outside(page, "Kept data") - section(page, "Restoring by replacing files") - section(page, "Volume snapshots")
-        follow(page, [machine], {4: mistake, 7: some_keys}, PASSWORD, only=steps)
+        follow(RESTORING, [machine], only=section(RESTORING, "Hourly RDB files"))
+        machine.run(login + 'redis-cli flushall; cp "$(ls /var/backups/holdfast/6379/*.rdb | tail -n 1)" /srv/backup.rdb')
+        load_backup(machine)
         assert machine.run(login + "redis-cli mget cart:1 cart:2 other") == "apples\npears\n3\n"
 
 
@@ -53,15 +57,13 @@ def test_replacing_the_primarys_files_restores_the_group():
         replica.run("until redis-cli info replication | grep master_link_status:up; do sleep 0.1; done")
         primary.run("redis-cli set cart apples; redis-cli --rdb /srv/backup.rdb; redis-cli set cart mistake")
         replica.run("until redis-cli get cart | grep mistake; do sleep 0.1; done")
-        page = "docs/operating/backups.md"
-        follow(page, machines, places={"the old primary": [primary]}, only=section(page, "Restoring by replacing files"))
+        follow(RESTORING, machines, places={"the old primary": [primary]}, only=section(RESTORING, "Restoring by replacing files"))
         for machine in machines:
             machine.run("until redis-cli get cart | grep apples; do sleep 0.1; done")
 
 
 @pytest.mark.ci
 def test_a_volume_snapshot_restores_the_recommended_group() -> None:
-    page = "docs/operating/backups.md"
     with Machines("db1", "db2", "db3") as members:
         for member in members:
             recommended.run_step(member, recommended.START_MEMBER, members)
@@ -70,7 +72,7 @@ def test_a_volume_snapshot_restores_the_recommended_group() -> None:
                 sentinel.sentinel_set("mymaster", "down-after-milliseconds", 10000)
         primary = recommended.wait_complete(members)
         login = f"export REDISCLI_AUTH='{PASSWORD}'; "
-        follow(page, [primary], only=section(page, "Scheduling backups"))  # The service needs no second copy of the password.
+        follow(RESTORING, [primary], only=section(RESTORING, "Hourly RDB files"))  # The service needs no second copy of the password.
         assert re.search(r"backup_last_success_ms:[1-9]", primary.run(login + "redis-cli info replication"))
         primary.run(login + """
             redis-cli -e set cart apples
@@ -80,8 +82,8 @@ def test_a_volume_snapshot_restores_the_recommended_group() -> None:
             cp -a /var/lib/holdfast/6379 /mnt/snapshot
             systemctl kill -s CONT holdfast-node@6379
             redis-cli -e set cart mistake""")
-        follow(page, [primary], password=PASSWORD, only=section(page, "Volume snapshots"))
-        follow(page, [primary], password=PASSWORD, only=[block.number for block in blocks(page) if "dataset restore" in block.text])
+        follow(RESTORING, [primary], password=PASSWORD, only=section(RESTORING, "Volume snapshots"))
+        load_backup(primary)
         for member in members:
             poll(lambda: member.run(login + "redis-cli get cart", check=False) == "apples\n", 60, "the node has the snapshot's data", 0.2)
 

@@ -38,11 +38,6 @@ def only_block(page: str, heading: str) -> Block:
     return block
 
 
-def outside(page, heading):
-    """The numbers of all blocks that are not in this section."""
-    return {block.number for block in blocks(page)} - section(page, heading)
-
-
 def _blocks_in(text):
     found = []
     pattern = r"^```(?P<language>\w*)(?: on (?P<place>[\w ]+))?\n(?P<text>.*?)^```$|^<!-- repeat (?P<number>\d+) on the other host -->$"
