@@ -34,6 +34,10 @@ constexpr CommandRow kCommandRows[] = {
      "Writes the recommended files to /etc/holdfast, checks them, and starts a proxy\n"
      "for the applications on this host. Run it as root, and again when the members\n"
      "have changed. The proxy has port 6379, or 7379 on a member's host."},
+    {Command::init_archive, "init archive", "LOCATION HOST...", "set up a continuous backup of the group",
+     "Starts an archiver on this host, which stores every write of the group with these\n"
+     "members. LOCATION is a directory, or an rclone remote such as store:backups/shop.\n"
+     "Run it as root, on one host, and again when the members have changed."},
     {Command::status, "status", "", "show whether the group is healthy, degraded or down",
      "Shows the group's health, its members and its last changes of primary.\n"
      "The exit status is 0 if the group is healthy, 1 if it is degraded, 2 if it is\n"
@@ -54,6 +58,16 @@ constexpr CommandRow kCommandRows[] = {
     {Command::doctor, "doctor", "", "check this host and its connections to the members",
      "Checks this host's services, config files and disks, and its connection to every\n"
      "member. The exit status is 1 if it finds a problem."},
+    {Command::backup_list, "backup list", "[LOCATION]", "show the times that can be restored",
+     "Shows the archive's restorable periods, gaps and flushes. LOCATION is a directory\n"
+     "or an rclone remote. The default is that of this host's archiver."},
+    {Command::backup_verify, "backup verify", "[LOCATION]", "check every file of the archive",
+     "Reads every file of the archive. If one is damaged or missing, it shows what can\n"
+     "still be restored, and the exit status is 1."},
+    {Command::backup_restore, "backup restore", "[LOCATION]", "bring back keys as they were at any second",
+     "Copies keys from the archive into the running group, as they were at --at or\n"
+     "--before-flush. It first shows what it would change, and asks. It never deletes a\n"
+     "key, and you can safely repeat it. This host needs memory for the whole dataset."},
 };
 
 using CommandSet = uint32_t;
@@ -64,14 +78,18 @@ constexpr CommandSet set_of(std::initializer_list<Command> commands) {
   return set;
 }
 
-constexpr CommandSet kInit = set_of({Command::init_member, Command::init_proxy});
+constexpr CommandSet kInit = set_of({Command::init_member, Command::init_proxy, Command::init_archive});
+constexpr CommandSet kRestore = set_of({Command::backup_restore});
+constexpr CommandSet kBackup = kRestore | set_of({Command::backup_list, Command::backup_verify});
 constexpr CommandSet kQueries =
     set_of({Command::status, Command::switchover, Command::recover, Command::doctor, Command::top, Command::memory});
 
 struct OptionRow {
   std::string_view name, value;
   CommandSet commands;
-  std::variant<bool Request::*, std::string Request::*, uint16_t Request::*, int64_t Request::*> field;
+  std::variant<bool Request::*, std::string Request::*, uint16_t Request::*, int64_t Request::*,
+               std::optional<int64_t> Request::*>
+      field;
   std::string_view help;
 
   bool applies_to(Command command) const { return (commands & set_of({command})) != 0; }
@@ -95,22 +113,39 @@ constexpr OptionRow kOptionRows[] = {
     {"--count", "ROWS", set_of({Command::top}), &Request::count, "show this many rows in each list, up to 64"},
     {"--node", "HOST[:PORT]", set_of({Command::top, Command::memory}), &Request::node,
      "ask only this node, and no sentinel"},
-    {"--yes", "", kInit | set_of({Command::recover}), &Request::yes, "continue without asking"},
+    {"--keep-days", "DAYS", set_of({Command::init_archive}), &Request::keep_days,
+     "keep this many days (7); 0 keeps everything"},
+    {"--json", "", set_of({Command::backup_list}), &Request::json, "print JSON"},
+    {"--at", "TIME", kRestore, &Request::at, "as in '2027-01-03 09:41 +01:00', or @UNIX, or latest"},
+    {"--before-flush", "", kRestore, &Request::before_flush, "just before the last flush, or the last one up to --at"},
+    {"--branch", "ID", kRestore, &Request::branch, "choose among several recordings of that time"},
+    {"--keys", "PATTERN", kRestore, &Request::keys, "restore only the keys that match, as in 'cart:*'"},
+    {"--replace", "", kRestore, &Request::replace, "overwrite the keys that exist"},
+    {"--suffix", "TEXT", kRestore, &Request::suffix, "if a key has another value now, add this to its name"},
+    {"--into", "HOST[:PORT]", kRestore, &Request::into, "copy to this server instead of the group's primary"},
+    {"--output", "FILE", kRestore, &Request::output, "write an RDB file instead"},
+    {"--output-aof", "DIR", kRestore, &Request::output_aof, "write an AOF directory instead"},
+    {"--rclone-config", "FILE", kBackup | set_of({Command::init_archive}), &Request::rclone_config,
+     "rclone's config file, which defines the remote"},
+    {"--yes", "", kInit | kRestore | set_of({Command::recover}), &Request::yes, "continue without asking"},
     {"--rdb", "FILE", set_of({Command::memory}), &Request::rdb, "analyze this RDB file instead of a node"},
     {"--count", "ROWS", set_of({Command::memory}), &Request::count, "show this many prefixes (20)"},
     {"--json", "", set_of({Command::memory}), &Request::json, "print JSON, with up to 1000 prefixes"},
     {"--group", "NAME", kInit, &Request::group, "the group's name (mymaster)"},
-    {"--group", "NAME", kQueries, &Request::group, "the group, if there are several"},
-    {"--config", "FILE", kQueries, &Request::config, "use this config file instead of the installed ones"},
-    {"--host", "HOST[:PORT]", kQueries, &Request::host, "ask this sentinel"},
-    {"--password-file", "FILE", kInit | kQueries, &Request::password_file, "read the password from this file"},
+    {"--group", "NAME", kQueries | kBackup, &Request::group, "the group, if there are several"},
+    {"--config", "FILE", kQueries | kBackup, &Request::config, "use this config file instead of the installed ones"},
+    {"--host", "HOST[:PORT]", kQueries | kRestore, &Request::host, "ask this sentinel"},
+    {"--password-file", "FILE", kInit | kQueries | kRestore, &Request::password_file,
+     "read the password from this file"},
     {"--generate-password", "", set_of({Command::init_member}), &Request::generate_password,
      "generate the password if this host has none"},
     {"--ask-password", "", kInit, &Request::ask_password, "ask for the password although this host has one"},
-    {"--tls-cert", "FILE", kInit | kQueries, &Request::tls_cert, "use TLS, with this certificate"},
-    {"--tls-key", "FILE", kInit | kQueries, &Request::tls_key, "its private key"},
-    {"--tls-ca", "FILE", kInit | kQueries, &Request::tls_ca, "the authority that has signed all certificates"},
-    {"--tls-verify-names", "", kQueries, &Request::tls_verify_names, "require that certificates name their hosts"},
+    {"--tls-cert", "FILE", kInit | kQueries | kRestore, &Request::tls_cert, "use TLS, with this certificate"},
+    {"--tls-key", "FILE", kInit | kQueries | kRestore, &Request::tls_key, "its private key"},
+    {"--tls-ca", "FILE", kInit | kQueries | kRestore, &Request::tls_ca,
+     "the authority that has signed all certificates"},
+    {"--tls-verify-names", "", kQueries | kRestore, &Request::tls_verify_names,
+     "require that certificates name their hosts"},
 };
 
 std::string with_suffix(std::string_view name, std::string_view suffix) {
@@ -123,7 +158,10 @@ std::string general_help() {
       "Sets up and operates a Holdfast group. It finds this host's config files, and\n"
       "reads the password file itself.\n\n";
   for (const CommandRow& row : kCommandRows) {
-    text += fmt::format("  {:<21}{}\n", with_suffix(row.name, row.operands), row.summary);
+    constexpr size_t kWidth = 21;
+    std::string usage = with_suffix(row.name, row.operands);
+    if (usage.size() >= kWidth) usage += "\n" + std::string(kWidth + 2, ' ');
+    text += fmt::format("  {:<{}}{}\n", usage, kWidth, row.summary);
   }
   return text + "\n'holdfast COMMAND --help' explains a command, and 'holdfast --version' shows the\nversion.\n";
 }
@@ -140,6 +178,15 @@ std::string help_of(const CommandRow& command) {
 
 std::string_view first_word(std::string_view name) { return name.substr(0, name.find(' ')); }
 
+// Returns the words that can follow this one in a command's name, as "member" follows "init".
+std::set<std::string_view> second_words(std::string_view first) {
+  std::set<std::string_view> words;
+  for (const CommandRow& row : kCommandRows) {
+    if (row.name != first && first_word(row.name) == first) words.insert(row.name.substr(first.size() + 1));
+  }
+  return words;
+}
+
 // Returns " Did you mean '<prefix><name>'?" for a name that resembles `word`, or "".
 std::string suggestion(std::string_view word, const std::set<std::string_view>& names, std::string_view prefix = "") {
   bool unused = false;
@@ -154,10 +201,14 @@ std::string suggestion(std::string_view word, const std::set<std::string_view>& 
 }
 
 std::unexpected<Error> unknown_command(std::span<const std::string> words) {
-  if (words[0] == "init") {
-    return fail("init needs 'member' or 'proxy', as in: holdfast init member db1 db2 db3.{}",
-                words.size() > 1 ? suggestion(words[1], {"member", "proxy"}, "holdfast init ") : "");
+  if (const auto seconds = second_words(words[0]); !seconds.empty()) {
+    return fail("{}{}",
+                words[0] == "init"
+                    ? "init needs 'member', 'proxy' or 'archive', as in: holdfast init member db1 db2 db3."
+                    : "backup needs 'list', 'verify' or 'restore'. 'holdfast init archive' sets up the backup.",
+                words.size() > 1 ? suggestion(words[1], seconds, fmt::format("holdfast {} ", words[0])) : "");
   }
+  if (words[0] == "restore") return fail("'restore' is not a command. Did you mean 'holdfast backup restore'?");
   std::set<std::string_view> names;
   for (const CommandRow& row : kCommandRows) names.insert(first_word(row.name));
   return fail("'{}' is not a command.{} See 'holdfast --help'.", printable(words[0]),
@@ -184,12 +235,16 @@ Result<> set_value(Request& request, const OptionRow& option, std::string_view v
   }
   const auto* port = std::get_if<uint16_t Request::*>(&option.field);
   const int64_t limit = port != nullptr ? UINT16_MAX : 1'000'000;
-  const int64_t number = parse_int64(value).value_or(0);
-  if (number < 1 || number > limit) {
-    return fail("{} needs a number from 1 to {}, not '{}'.", option.name, limit, printable(value));
+  const auto* may_be_zero = std::get_if<std::optional<int64_t> Request::*>(&option.field);
+  const int64_t least = may_be_zero != nullptr ? 0 : 1;
+  const int64_t number = parse_int64(value).value_or(-1);
+  if (number < least || number > limit) {
+    return fail("{} needs a number from {} to {}, not '{}'.", option.name, least, limit, printable(value));
   }
   if (port != nullptr) {
     request.*(*port) = static_cast<uint16_t>(number);
+  } else if (may_be_zero != nullptr) {
+    request.*(*may_be_zero) = number;
   } else {
     request.*std::get<int64_t Request::*>(option.field) = number;
   }
@@ -216,6 +271,11 @@ Result<> read_arguments(Request& request, const CommandRow& command, std::span<c
     if (name == word && i + 1 < words.size() && !words[i + 1].starts_with("--")) value = words[++i];
     if (auto set = set_value(request, *option, value); !set) return set;
   }
+  if (command.operands.contains("LOCATION") && !request.operands.empty()) {
+    request.location = request.operands.front();
+    request.operands.erase(request.operands.begin());
+    if (request.location.empty()) return fail("The location is empty. Name a directory or an rclone remote.");
+  }
   return {};
 }
 
@@ -231,6 +291,12 @@ Result<> check_memory(const Request& request) {
 }
 
 Result<> check_hosts(const Request& request, const CommandRow& command) {
+  // A forgotten location would make a directory of the first member's name.
+  if (request.command == Command::init_archive &&
+      (request.operands.empty() || !(request.location.contains('/') || request.location.contains(':')))) {
+    return fail(
+        "init archive needs a directory's path or an rclone remote, and then the members, as in: holdfast init archive /mnt/backups db1 db2 db3");
+  }
   std::set<std::string> seen;
   for (const std::string& host : request.operands) {
     if (!looks_like_host(host)) {
@@ -255,10 +321,30 @@ Result<> check_top(const Request& request) {
   return {};
 }
 
+Result<> check_restore(const Request& request) {
+  if (request.at.empty() && !request.before_flush) {
+    return fail(
+        "Say what to restore, with --at TIME, --at latest or --before-flush. 'holdfast backup list' shows the times.");
+  }
+  if (request.replace && !request.suffix.empty()) return fail("Use either --replace or --suffix.");
+  const int files = int{!request.output.empty()} + int{!request.output_aof.empty()};
+  if (files + int{!request.into.empty()} + int{!request.host.empty()} > 1) {
+    return fail("Use only one of --into, --host, --output and --output-aof.");
+  }
+  if (files > 0 && (request.replace || !request.suffix.empty())) {
+    return fail(
+        "--replace and --suffix apply to a server's keys, so they cannot be combined with --output or --output-aof.");
+  }
+  if (!request.output_aof.empty() && !request.keys.empty())
+    return fail("--output-aof writes all keys. With --keys, use --output.");
+  return {};
+}
+
 Result<> check_request(const Request& request, const CommandRow& command) {
   if ((kInit & set_of({request.command})) != 0) {
     if (auto checked = check_hosts(request, command); !checked) return checked;
-  } else if (const size_t most = command.operands.empty() ? 0 : 1; request.operands.size() > most) {
+  } else if (const size_t most = command.operands == "[MEMBER]" ? 1 : 0; request.operands.size() > most) {
+    if (!request.at.empty()) return fail("Put quotes around a time with spaces, as in: --at '2027-01-03 09:41 +01:00'");
     return fail("{0} does not take the argument '{1}'. See 'holdfast {0} --help'.", command.name,
                 printable(request.operands[most]));
   }
@@ -269,6 +355,7 @@ Result<> check_request(const Request& request, const CommandRow& command) {
     return fail("Use only one of --password-file, --generate-password and --ask-password.");
   }
   if (request.command == Command::memory) return check_memory(request);
+  if (request.command == Command::backup_restore) return check_restore(request);
   if (request.watch && request.wait) return fail("Use either --watch or --wait.");
   if (request.timeout_seconds != 0 && !request.wait) return fail("--timeout applies only to --wait.");
   return request.command == Command::top ? check_top(request) : Result<>();
@@ -291,13 +378,14 @@ Result<Request> parse_request(std::span<const std::string> words) {
   if (words.empty()) return Request{.help = general_help()};
   if (words[0] == "--version" || words[0] == "-v" || words[0] == "version") return Request{.command = Command::version};
 
-  const size_t length = words[0] == "init" && words.size() > 1 ? 2 : 1;
+  const bool has_two_words = !second_words(words[0]).empty();
+  const size_t length = has_two_words && words.size() > 1 ? 2 : 1;
   const std::string name = length == 2 ? words[0] + " " + words[1] : words[0];
   const auto* command = std::ranges::find(kCommandRows, name, &CommandRow::name);
-  if (command == std::end(kCommandRows) && help && words[0] == "init") {
+  if (command == std::end(kCommandRows) && help && has_two_words) {
     std::string text;
     for (const CommandRow& row : kCommandRows) {
-      if (first_word(row.name) == "init") text += (text.empty() ? "" : "\n") + help_of(row);
+      if (first_word(row.name) == words[0]) text += (text.empty() ? "" : "\n") + help_of(row);
     }
     return Request{.help = text};
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -17,12 +18,16 @@ enum class Command : uint8_t {
   dev,
   init_member,
   init_proxy,
+  init_archive,
   status,
   switchover,
   recover,
   doctor,
   top,
-  memory
+  memory,
+  backup_list,
+  backup_verify,
+  backup_restore
 };
 
 inline constexpr int kUsageError = 64;  // An exit status that `holdfast status` does not use for a group's health.
@@ -41,6 +46,14 @@ struct Request {
   // These are for top and memory. The numbers are 0 if they are not given.
   std::string node, sort, rdb;
   int64_t duration_seconds = 0, count = 0;
+
+  // These are for init archive and backup.
+  std::string location, rclone_config;
+  std::optional<int64_t> keep_days;
+
+  // These are for backup restore.
+  std::string at, branch, keys, suffix, into, output, output_aof;
+  bool before_flush = false, replace = false;
 
   bool has_tls() const { return !tls_cert.empty(); }
 };

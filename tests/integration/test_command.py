@@ -205,7 +205,9 @@ def test_the_shell_completes_commands_and_options() -> None:
         return subprocess.check_output(["bash", "-c", script, ROOT / "deploy/package/completion", BIN / "holdfast", *words], text=True).split()
 
     assert complete("s") == ["status", "switchover"]
-    assert complete("init", "") == ["member", "proxy"]
+    assert complete("init", "") == ["archive", "member", "proxy"]
+    assert complete("backup", "") == ["list", "restore", "verify"]
+    assert complete("backup", "restore", "--be") == ["--before-flush"]
     assert complete("init", "member", "db1", "--ca") == ["--cache"]
     assert complete("status", "--wa") == ["--wait", "--watch"]
 
@@ -214,5 +216,5 @@ def test_the_reference_covers_every_command_and_option() -> None:
     page = (ROOT / "docs/reference/holdfast.md").read_text()
     commands = re.findall(r"^  ([a-z]+(?: [a-z]+)?) ", run("--help")[1], re.M)
     options = {option for command in commands for option in re.findall(r"^  (--\S+)", run(*command.split(), "--help")[1], re.M)}
-    assert len(commands) == 9 and "--yes" in options
+    assert len(commands) == 13 and "--yes" in options
     assert [word for word in (*commands, *options) if f"`{word}" not in page] == []

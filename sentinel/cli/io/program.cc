@@ -26,6 +26,7 @@ Result<int> dispatch(const Request& request) try {
       return dev_command(request);
     case Command::init_member:
     case Command::init_proxy:
+    case Command::init_archive:
       return init_command(request);
     case Command::status:
       return status_command(request);
@@ -39,6 +40,10 @@ Result<int> dispatch(const Request& request) try {
       return doctor_command(request);
     case Command::memory:
       return memory_command(request);
+    case Command::backup_list:
+    case Command::backup_verify:
+    case Command::backup_restore:
+      return fail("This build cannot read archives yet.");
   }
   return 0;
 } catch (const Json::exception& error) {

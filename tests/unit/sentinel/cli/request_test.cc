@@ -27,6 +27,15 @@ TEST(CliRequest, ReadsOptionsAnywhereAndInBothSpellings) {
   EXPECT_TRUE(request.yes);
 }
 
+TEST(CliRequest, SeparatesTheLocationFromTheMembers) {
+  const Request request = parsed("init archive store:shop db1 db2 --keep-days 0").value();
+  EXPECT_EQ(request.location, "store:shop");
+  EXPECT_THAT(request.operands, testing::ElementsAre("db1", "db2"));
+  EXPECT_EQ(request.keep_days, 0);
+  EXPECT_EQ(parsed("init archive /mnt db1").value().keep_days, std::nullopt);
+  EXPECT_EQ(parsed("backup verify /mnt").value().location, "/mnt");
+}
+
 TEST(CliRequest, SuggestsWhatWasMeant) {
   EXPECT_THAT(usage_error("stauts"), HasSubstr("Did you mean 'holdfast status'?"));
   EXPECT_THAT(usage_error("switch"), HasSubstr("Did you mean 'holdfast switchover'?"));
@@ -45,7 +54,7 @@ TEST(CliRequest, TakesNoPasswordAndDoesNotRepeatOne) {
 
 TEST(CliRequest, RejectsMistakenArguments) {
   for (const auto& [line, message] : std::initializer_list<std::pair<const char*, const char*>>{
-           {"init", "'member' or 'proxy'"},
+           {"init", "'member', 'proxy' or 'archive'"},
            {"init member db1 db2", "at least three"},
            {"init proxy", "List them all"},
            {"init member db1,db2,db3", "Separate the members by spaces"},
@@ -56,6 +65,18 @@ TEST(CliRequest, RejectsMistakenArguments) {
            {"init proxy a --cache", "no option '--cache'"},
            {"init proxy a --port 70000", "from 1 to 65535"},
            {"init proxy a --port --yes", "needs a value"},
+           {"init archive db1 db2 db3", "a directory's path or an rclone remote"},
+           {"init archive /mnt", "and then the members"},
+           {"init archive /mnt db1 --keep-days -1", "from 0 to"},
+           {"backup", "'list', 'verify' or 'restore'"},
+           {"backup lsit", "Did you mean 'holdfast backup list'?"},
+           {"backup list a b", "does not take the argument 'b'"},
+           {"backup restore", "--at latest or --before-flush"},
+           {"backup restore --at 2027-01-03 09:41 UTC", "Put quotes"},
+           {"backup restore --before-flush --replace --suffix x", "either --replace or --suffix"},
+           {"backup restore --before-flush --into a --output b", "only one of --into"},
+           {"backup restore --before-flush --replace --output b", "cannot be combined"},
+           {"backup restore --before-flush --keys a --output-aof b", "writes all keys"},
            {"status db1", "does not take the argument 'db1'"},
            {"status --json=1", "takes no value"},
            {"status --timeout 5", "only to --wait"},
