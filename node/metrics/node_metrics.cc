@@ -106,8 +106,15 @@ void add_kept_data(metrics::MetricSet& set, const metrics::InfoText& info) {
 
 void add_backups(metrics::MetricSet& set, const NodeFacts& facts, const metrics::InfoText& info) {
   const auto success = info.number("backup_last_success_ms"), failure = info.number("backup_last_failure_ms");
-  if (!success || !failure) return;
   const metrics::Labels group = {{"master_name", facts.group}};
+  // The alert remembers a series that has disappeared, so REPLCONF BACKUP NONE must leave a value that ends it.
+  const bool ended = success == 0 && failure == 0;
+  if (const auto archived = info.number("backup_archived_until_ms"); archived || ended) {
+    set.gauge("holdfast_backup_archived_until_timestamp_seconds",
+              "The newest second in the archive; 0 if it is empty, and -1 if no archive is expected any more.",
+              archived ? *archived / 1000 : -1, group);
+  }
+  if (!success || !failure) return;
   set.gauge("holdfast_backup_last_success_timestamp_seconds",
             "When holdfast-backup last stored a backup of this node, or 0.", *success / 1000, group);
   set.gauge("holdfast_backup_last_failure_timestamp_seconds",

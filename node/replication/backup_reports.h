@@ -1,12 +1,13 @@
-// What holdfast-backup has reported to this node with REPLCONF BACKUP. Pure.
+// What holdfast-backup and the archiver have reported to this node with REPLCONF BACKUP. Pure.
 //
-// Only that script knows whether a file was verified and stored. It reports with REPLCONF because every user who can
+// Only they know whether a file was verified and stored. They report with REPLCONF because every user who can
 // fetch an RDB file already has that command. The times are neither saved nor replicated: the alert rules remember them
 // across restarts, and combine those of a group's nodes.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -16,8 +17,8 @@ namespace holdfast::node {
 
 class BackupReports {
  public:
-  // `result` is OK, FAILED, or NONE if backups are no longer expected.
-  ProtocolReply report(std::string_view result, int64_t now_unix_ms);
+  // `words` are OK, FAILED, ARCHIVED <Unix time in ms>, or NONE if backups are no longer expected.
+  ProtocolReply report(std::span<const std::string_view> words, int64_t now_unix_ms);
   // Returns the lines for INFO, which has none before the first report.
   std::string info() const;
 
@@ -26,6 +27,7 @@ class BackupReports {
     int64_t success_ms = 0, failure_ms = 0;  // 0: never
   };
   std::optional<Times> times_;
+  std::optional<int64_t> archived_until_ms_;  // 0: an archiver runs, but has stored nothing yet
 };
 
 }  // namespace holdfast::node

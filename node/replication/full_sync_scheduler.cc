@@ -12,8 +12,8 @@ bool FullSyncScheduler::diskless(const ReplicationConfig& config) const {
 Instant FullSyncScheduler::due(const ReplicationConfig& config) const {
   Instant first = Instant::max();
   for (const auto& [id, waiting] : waiting_) first = std::min(first, waiting.since);
-  const bool enough =
-      config.diskless_max_replicas > 0 && waiting_.size() >= static_cast<size_t>(config.diskless_max_replicas);
+  const auto replicas = std::ranges::count_if(waiting_, [](const auto& item) { return !item.second.observer; });
+  const bool enough = replicas == 0 || (config.diskless_max_replicas > 0 && replicas >= config.diskless_max_replicas);
   const bool hurries = std::ranges::any_of(waiting_, [](const auto& item) { return item.second.hurries; });
   return diskless(config) && !enough && !hurries ? first + config.diskless_delay : first;
 }

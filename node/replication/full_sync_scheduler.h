@@ -3,7 +3,7 @@
 // One snapshot serves all replicas that are waiting when it starts. Replicas cannot join a streamed ("diskless")
 // snapshot later, so it waits `repl-diskless-sync-delay` for more of them. A snapshot into a file starts at once and
 // can be joined while it runs, because the shared chunks hold the replication stream from its start anyway. Replicas of
-// Valkey get a snapshot of their own.
+// Valkey get a snapshot of their own. Observers come one at a time, so there is no delay if only they are waiting.
 #pragma once
 
 #include <cstdint>
@@ -24,8 +24,8 @@ class FullSyncScheduler {
     std::vector<uint64_t> members;
   };
 
-  void add(uint64_t id, bool eof_capable, Instant now, bool valkey = false) {
-    waiting_[id] = {eof_capable, valkey, now};
+  void add(uint64_t id, bool eof_capable, Instant now, bool valkey = false, bool observer = false) {
+    waiting_[id] = {eof_capable, valkey, observer, now};
   }
   // Starts without the delay for this replica, which must become the primary before any other can come.
   void hurry(uint64_t id) {
@@ -46,6 +46,7 @@ class FullSyncScheduler {
   struct Waiting {
     bool eof_capable = false;
     bool valkey = false;
+    bool observer = false;
     Instant since{};
     bool hurries = false;
   };

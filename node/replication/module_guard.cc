@@ -8,7 +8,9 @@ namespace holdfast::node::module_guard {
 
 namespace {
 
-bool is_outdated(const AttachedReplica& replica) { return (replica.holdfast || replica.copy) && !replica.module_types; }
+bool is_outdated(const AttachedReplica& replica) {
+  return (replica.holdfast || replica.copy) && !replica.module_types && !replica.observer;
+}
 
 bool needs_modules(RequiredFeatures dataset) { return dataset.json || dataset.bloom; }
 
@@ -78,8 +80,8 @@ std::vector<std::string> take_warnings(ReplicaTable& table, RequiredFeatures dat
   std::vector<std::string> warnings;
   if (!needs_modules(dataset) && !sent_module_writes) return warnings;
   for (const auto& [id, replica] : table.all()) {
-    const bool is_tool = replica.payload_only || replica.port == 0;
-    if (!replica.attached() || !replica.may_skip_module_writes() || is_tool) continue;
+    const bool is_tool = replica.port == 0;
+    if (!replica.follows() || !replica.may_skip_module_writes() || is_tool) continue;
     if (std::exchange(table.find(id)->warned_of_modules, true)) continue;
     warnings.push_back(fmt::format(
         "Replica {} does not report its modules, and this dataset has or had JSON documents or Bloom filters. Without "

@@ -52,21 +52,27 @@ size_t ReplicaTable::attached() const {
   return static_cast<size_t>(std::ranges::count_if(replicas_, [](const auto& item) { return item.second.attached(); }));
 }
 
+size_t ReplicaTable::observers() const {
+  return static_cast<size_t>(std::ranges::count_if(
+      replicas_, [](const auto& item) { return item.second.attached() && item.second.observer; }));
+}
+
 size_t ReplicaTable::in_phase(ReplicaPhase phase) const {
   return static_cast<size_t>(
       std::ranges::count_if(replicas_, [phase](const auto& item) { return item.second.phase == phase; }));
 }
 
 bool ReplicaTable::any_needs_replies() const {
-  return std::ranges::any_of(replicas_,
-                             [](const auto& item) { return item.second.holdfast && !item.second.proxy_reads; });
+  return std::ranges::any_of(replicas_, [](const auto& item) {
+    return item.second.holdfast && !item.second.proxy_reads && !item.second.observer;
+  });
 }
 
 OpenSlotReaders ReplicaTable::open_slot_readers() const {
   OpenSlotReaders readers;
   bool others = false;
   for (const auto& [id, replica] : replicas_) {
-    if (!replica.attached() || replica.payload_only) continue;
+    if (!replica.follows()) continue;
     (replica.open_slots || replica.setslot ? readers.all : others) = true;
     readers.setslot |= replica.setslot;
   }
@@ -77,20 +83,19 @@ OpenSlotReaders ReplicaTable::open_slot_readers() const {
 size_t ReplicaTable::good(Instant now, Seconds max_lag) const {
   return static_cast<size_t>(std::ranges::count_if(replicas_, [&](const auto& item) {
     // Whole seconds, as Redis counts the lag.
-    return item.second.phase == ReplicaPhase::online && now - item.second.last_sign < max_lag + Seconds(1);
+    return item.second.acknowledges() && now - item.second.last_sign < max_lag + Seconds(1);
   }));
 }
 
 size_t ReplicaTable::acked(int64_t offset) const {
   return static_cast<size_t>(std::ranges::count_if(replicas_, [offset](const auto& item) {
-    return item.second.phase == ReplicaPhase::online && item.second.counts && item.second.acked >= offset;
+    return item.second.acknowledges() && item.second.counts && item.second.acked >= offset;
   }));
 }
 
 size_t ReplicaTable::acked_synced(int64_t offset) const {
-  return static_cast<size_t>(std::ranges::count_if(replicas_, [offset](const auto& item) {
-    return item.second.phase == ReplicaPhase::online && item.second.synced >= offset;
-  }));
+  return static_cast<size_t>(std::ranges::count_if(
+      replicas_, [offset](const auto& item) { return item.second.acknowledges() && item.second.synced >= offset; }));
 }
 
 void ReplicaTable::acknowledge_synced(uint64_t id, int64_t offset) {
@@ -137,7 +142,7 @@ bool ReplicaTable::over_limit(uint64_t id, uint64_t pending, Instant now, const 
 std::vector<ReplicaRow> ReplicaTable::rows(Instant now, bool sent_module_writes) const {
   std::vector<ReplicaRow> rows;
   for (const auto& [id, replica] : replicas_) {
-    if (!replica.attached()) continue;
+    if (!replica.keeps_data()) continue;
     const bool online = replica.phase == ReplicaPhase::online;
     rows.push_back(
         {.ip = replica.announced_ip.empty() ? replica.peer_ip : replica.announced_ip,

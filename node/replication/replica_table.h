@@ -2,12 +2,16 @@
 //
 // The key is the id of the replica's client connection. The first REPLCONF adds a connection; PSYNC makes it count as
 // attached. Executor thread only. Pointers are valid until the entry is erased.
+//
+// An observer, such as the archiver, gets a sync and the stream, but can neither take over nor return writes. The rest of
+// the node learns of replicas only through this table's counts and rows, which leave observers out.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/time/clock.h"
@@ -15,6 +19,9 @@
 #include "node/replication/replication.h"
 
 namespace holdfast::node {
+
+// The capability with which a replica declares itself an observer.
+inline constexpr std::string_view kObserverWord = "observer";
 
 enum class ReplicaPhase : uint8_t {
   announced,            // REPLCONF only
@@ -44,6 +51,7 @@ struct AttachedReplica {
   bool without_keys = false;       // wants only the parts of a payload that it named (rdb-filter-only)
   bool with_functions = false;     // and named functions
   bool payload_only = false;       // wants a payload but no stream (redis-cli --rdb)
+  bool observer = false;           // does not keep the dataset
   bool old_sync = false;           // connected by SYNC: gets no +FULLRESYNC line, and may never send acknowledgements
   std::optional<RunId> copy{};     // strict mode: the id of its copy of the data
   std::optional<RunId> process{};  // see CopyGreeting
@@ -56,6 +64,11 @@ struct AttachedReplica {
   std::optional<Instant> soft_limit_since;
 
   bool attached() const { return phase != ReplicaPhase::announced; }
+  bool keeps_data() const { return attached() && !observer; }
+  bool follows() const { return keeps_data() && !payload_only; }  // it applies the stream, or is going to
+  bool acknowledges() const {
+    return phase == ReplicaPhase::online && !observer;
+  }  // its acknowledgements mean something
   // An outdated Holdfast is never sent such writes, but Redis and Valkey are, and do not announce their modules.
   bool may_skip_module_writes() const { return !module_types && !holdfast && !copy; }
   std::string name() const;  // its address, for messages
@@ -75,7 +88,8 @@ class ReplicaTable {
   void erase(uint64_t id) { replicas_.erase(id); }
   const std::map<uint64_t, AttachedReplica>& all() const { return replicas_; }
 
-  size_t attached() const;
+  size_t attached() const;  // includes the observers
+  size_t observers() const;
   size_t in_phase(ReplicaPhase phase) const;
   // Returns whether a replica may keep the receipts of proxy links, but cannot reproduce reads, like version 0.4.0.
   bool any_needs_replies() const;

@@ -11,6 +11,7 @@ namespace holdfast::node {
 namespace {
 
 constexpr std::string_view kLoading = "LOADING Redis is loading the dataset in memory";
+constexpr std::string_view kNotReady = "LOADING This primary is not ready";
 constexpr std::string_view kSentinelsDecide =
     "ERR In strict mode the sentinels decide about this node's role: use SENTINEL FAILOVER";
 constexpr Seconds kReconnecting{3};  // after a promotion, replicas and sentinels need a moment to connect
@@ -137,6 +138,7 @@ void RoleMachine::become_replica(RoleCause cause, const Endpoint& primary) {
   // Nothing has been replicated yet, so without restore() this node asks for a full sync. loaded() starts the link.
   if (cause == RoleCause::startup) return env_.stream.forget_history();
   if (was_primary && has_unused_branch()) {
+    env_.links.disconnect_replicas("this node returns to its previous replication ID");  // There can be observers.
     const History history = env_.stream.history();
     env_.stream.restore_as_replica({restored_->id, restored_->offset}, restored_->dialect);
     env_.stream.inherit(history);
@@ -480,21 +482,23 @@ Result<> RoleMachine::take_over(std::string_view replication_id, std::string_vie
 // --- Replicas and sentinels that connect to this node.
 
 std::optional<ProtocolReply> RoleMachine::psync(const Requester& replica, std::span<const std::string_view> argv) {
+  // An observer has no writes to return, and must not archive a dataset that the group may be about to discard.
+  if (replica.observer && (recovering() || unconfirmed_)) return ProtocolReply::error(std::string(kNotReady));
   if (recovering()) {
     if (!recovery_.active() && lends_to(replica.connection)) return std::nullopt;
-    if (!recovery_.active() || argv.size() != 3) return ProtocolReply::error("LOADING This primary is not ready");
+    if (!recovery_.active() || argv.size() != 3) return ProtocolReply::error(std::string(kNotReady));
     return recovery_.psync(replica.connection, replica.address, membership_.peer(replica.connection), argv[1],
                            parse_int64(argv[2]).value_or(0) - 1);
   }
   // A node that has lost its files would otherwise give `redis-cli --rdb` a valid but empty backup. That tool sends
   // SYNC. Replicas send PSYNC, which must work before the data has returned.
   const bool may_get_data = unconfirmed_ || env_.host.awaits_site_sync();
-  if (argv.size() == 1 && may_get_data && !env_.host.has_data()) {
+  if ((argv.size() == 1 || replica.observer) && may_get_data && !env_.host.has_data()) {
     return ProtocolReply::error(std::string("LOADING This node has no data, and ") +
                                 (unconfirmed_ ? "the sentinels have not confirmed it as the primary"
                                               : "its site has not synced with its peers yet"));
   }
-  if (argv.size() > 3 && iequals(argv[3], "failover") && !replica.attached) {
+  if (argv.size() > 3 && iequals(argv[3], "failover") && !replica.attached && !replica.observer) {
     if (auto taken = take_over(argv[1], argv[2]); !taken) return ProtocolReply::error(taken.error().text);
   }
   return std::nullopt;
@@ -507,7 +511,7 @@ ProtocolReply RoleMachine::greeted(const Requester& replica, std::string_view id
   if (!loaded_ || env_.links.link().loading) return ProtocolReply::error(std::string(kLoading));
   // A voter does not follow a strict-mode primary that has restarted, and the election may need it at its new address.
   if (strict_.on() && unconfirmed_ && !membership_.joined() && parsed->group) parsed->holding = true;
-  membership_.greeted(replica.connection, replica.address, std::move(*parsed));
+  if (!replica.observer) membership_.greeted(replica.connection, replica.address, std::move(*parsed));
   return ProtocolReply::status("MEMBER " + text_of(membership_.identity()));
 }
 

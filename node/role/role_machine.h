@@ -120,6 +120,7 @@ class RoleMachine final : public RoleControl {
     uint64_t connection = 0;
     Endpoint address;       // where it listens
     bool attached = false;  // it already receives the stream
+    bool observer = false;  // it does not keep the dataset
   };
   // Sees a PSYNC or SYNC first. Returns its reply, or nullopt if the request is to be served as usual.
   std::optional<ProtocolReply> psync(const Requester& replica, std::span<const std::string_view> argv);

@@ -44,6 +44,24 @@ def test_the_password_comes_from_a_file_unless_it_is_given(space: Workspace) -> 
         assert done.returncode == 0 and PASSWORD not in done.stdout + done.stderr, text
 
 
+def test_the_node_exports_the_newest_archived_second(space: Workspace) -> None:
+    node = space.node("node", CONF, http=True)
+
+    def exported() -> list[float]:
+        status, text = fetch(node.http_port, "/metrics")[:2]
+        found = re.findall(r"^holdfast_backup_archived_until_timestamp_seconds\S* (\S+)", text, re.M) if status == 200 else []
+        return [float(value) for value in found]
+
+    assert "backup_archived_until_ms" not in node.info("replication")
+    for reported, shown in ((0, 0), (1_800_000_000_500, 1_800_000_000_500), (1000, 1_800_000_000_500)):
+        assert node.cli("REPLCONF", "BACKUP", "ARCHIVED", str(reported)) == "OK\n"
+        assert node.info("replication")["backup_archived_until_ms"] == shown
+        poll(lambda shown=shown: exported() == [shown / 1000], 10, "the report is exported")
+    assert node.cli("REPLCONF", "BACKUP", "NONE") == "OK\n"
+    assert "backup_archived_until_ms" not in node.info("replication")
+    poll(lambda: exported() == [-1], 10, "the alert learns that no archive is expected")
+
+
 def test_the_node_exports_the_results(space: Workspace) -> None:
     node, directory = space.node("node", CONF, http=True), space.subfolder("backups")
 

@@ -337,7 +337,7 @@ def test_roles_and_fields_are_shown_as_redis_shows_them(space):
                 for node in (primary, replica)
             ]
             if make is None:
-                own = ["repl_required_modules", "repl_spill_bytes",
+                own = ["connected_observers", "repl_required_modules", "repl_spill_bytes",
                        "repl_spill_last_status", "primary_recovery", "primary_recovery_bytes",
                        "role_state", "identity", "group_id", "group_epoch", "group_members", "hold_reason",
                        "holding_replicas", "write_obstacle", "group_sentinels", "write_wait_disk_ms",

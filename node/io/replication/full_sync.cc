@@ -32,7 +32,7 @@ void FullSync::add(uint64_t id, bool eof, bool valkey) {
     join(*job_, id);
     return;
   }
-  scheduler_.add(id, eof, env_.clock.now(), valkey);
+  scheduler_.add(id, eof, env_.clock.now(), valkey, env_.replicas.is_observer(id));
   // Starts it from the event loop, as a snapshot must not be cut in the middle of a turn.
   env_.replicas.schedule_flush();
 }
@@ -239,9 +239,27 @@ void FullSync::finish_streamed() {
 }
 
 void FullSync::each_second() {
+  look_after_observers(env_.clock.now());
   look_after_stalled(env_.clock.now());
   std::erase_if(retired_spills_, [](const auto& spill) { return spill->stopped(); });
   if (job_ && job_->streamed) job_->streamed->bytes.each_second();
+}
+
+// A snapshot that waits for an observer would hold up saves, and replicas that the group may need in order to accept
+// writes. So it spills to disk once a replica waits or the observer stalls, and drops a stalled observer if it cannot.
+void FullSync::look_after_observers(Instant now) {
+  if (!job_ || !job_->streamed || job_->pipe_ended || may_read_on()) return;
+  const auto observes = [this](uint64_t id) { return env_.replicas.is_observer(id); };
+  const bool others_wait = !scheduler_.empty() || !std::ranges::all_of(job_->members, observes);
+  std::vector<uint64_t> stuck;
+  for (const uint64_t id : job_->members) {
+    const auto stalled = observes(id) ? env_.replicas.stalled_for(id, now) : std::nullopt;
+    if (!stalled) continue;
+    job_->leaves_behind |= others_wait || *stalled >= kPatience;
+    if (*stalled >= 2 * kPatience) stuck.push_back(id);
+  }
+  for (const uint64_t id : stuck) env_.replicas.drop(id, "this observer has stopped reading its snapshot");
+  read_on();
 }
 
 // Keeps a stalled member from holding up the others until they time out: spills to disk first, then drops the member.
@@ -252,6 +270,7 @@ void FullSync::look_after_stalled(Instant now) {
   bool others_wait = false;
   std::vector<uint64_t> stuck;
   for (const uint64_t id : job_->members) {
+    if (env_.replicas.is_observer(id)) continue;
     const auto stalled = env_.replicas.stalled_for(id, now);
     if (!stalled) {
       others_wait = true;

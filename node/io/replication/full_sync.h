@@ -83,7 +83,7 @@ class FullSync {
     std::shared_ptr<StreamedSnapshot> streamed;  // diskless
     std::vector<uint64_t> members;
     bool saved = false, pipe_ended = false;
-    bool leaves_behind = false;  // a member has stalled while others wait for more: spills what it lacks to disk
+    bool leaves_behind = false;  // The snapshot does not wait for its slowest member, but spills to disk.
   };
   using Pipe = boost::asio::posix::stream_descriptor;
 
@@ -94,6 +94,7 @@ class FullSync {
   void snapshot_ended(uint64_t number, const Result<>& outcome);
   void file_ready();
   bool may_read_on() const;
+  void look_after_observers(Instant now);
   void look_after_stalled(Instant now);
   void pipe_read(size_t count, bool ended);
   void finish_streamed();

@@ -39,6 +39,7 @@ class FullSyncReplicas {
   virtual std::optional<Nanos> stalled_for(uint64_t id, Instant now) const = 0;
 
   // Ends the connection because there is no payload, with an error if none has been begun.
+  virtual bool is_observer(uint64_t id) const = 0;
   virtual void full_sync_failed(uint64_t id) = 0;
   virtual void drop(uint64_t id, std::string_view reason) = 0;  // disconnects it
 

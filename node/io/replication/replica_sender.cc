@@ -109,6 +109,8 @@ ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const 
       if (iequals(value, kProxyReadsWord)) replica.proxy_reads = true;
       if (iequals(value, kModuleTypesWord)) replica.module_types = true;
       if (iequals(value, kSettingsWord)) replica.reads_settings = true;
+      // A replica that the node already counts on cannot withdraw.
+      if (iequals(value, kObserverWord) && !replica.attached() && !replica.copy) replica.observer = true;
     } else if (iequals(option, "set-cluster-node-id")) {  // Valkey sends it in cluster mode
       table_.enter(session.id, host_of(session.remote_address())).setslot = true;
     } else if (iequals(option, "version")) {
@@ -153,6 +155,7 @@ ProtocolReply ReplicaSender::greeted(server::Session& session, std::span<const s
 
 ProtocolReply ReplicaSender::answer_greeting(server::Session& session, const CopyGreeting& greeting) {
   AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
+  if (replica.observer) return error("ERR An observer cannot be a voter");
   const ProtocolReply reply =
       env_.commits.greeted(greeting, {session.id, fmt::format("{}:{}", replica.peer_ip, replica.port)});
   if (reply.kind != ProtocolReply::Kind::status) return reply;
@@ -188,7 +191,7 @@ std::vector<RunId> ReplicaSender::copies() {
   std::vector<uint64_t> others;
   for (const auto& [id, attachment] : attachments_) {
     const AttachedReplica& replica = *table_.find(id);
-    if (replica.payload_only) continue;
+    if (!replica.follows()) continue;
     const bool counts = replica.copy && replica.phase == ReplicaPhase::online;
     counts ? copies.push_back(*replica.copy) : others.push_back(id);
   }
@@ -275,7 +278,7 @@ std::string ReplicaSender::dialects_for(const AttachedReplica& replica, int64_t 
 std::vector<uint64_t> ReplicaSender::connections() const {
   std::vector<uint64_t> ids;
   for (const auto& [id, replica] : table_.all()) {
-    if (attachments_.contains(id) && !replica.payload_only) ids.push_back(id);
+    if (attachments_.contains(id) && replica.follows()) ids.push_back(id);
   }
   return ids;
 }
@@ -291,6 +294,11 @@ Endpoint ReplicaSender::address_of(const server::Session& session) {
 }
 
 bool ReplicaSender::is_attached(const server::Session& session) const { return attachments_.contains(session.id); }
+
+bool ReplicaSender::is_observer(uint64_t id) const {
+  const AttachedReplica* replica = table_.find(id);
+  return replica && replica->observer;
+}
 
 ReplicaSender::Attachment& ReplicaSender::attach(server::Session& session, int64_t position) {
   session.type = server::ClientType::replica;
@@ -399,6 +407,7 @@ void ReplicaSender::go_online(uint64_t id) {
   it->second.source->send_stream();
   it->second.session->output_ready();
   log::notice("Synchronization with replica {}:{} succeeded", replica->peer_ip, replica->port);
+  if (replica->observer) return;
   refresh_good();
   refresh_voters();
   env_.replicas_known();

@@ -64,6 +64,7 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
   // Returns where the replica behind this connection listens, as its REPLCONF said.
   Endpoint address_of(const server::Session& session);
   bool is_attached(const server::Session& session) const;
+  bool is_observer(uint64_t id) const override;
   void session_closed(server::Session& session);
 
   // Sends what this turn has appended, as far as the sockets take it. To be called before the turn's replies leave: then
@@ -89,6 +90,7 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
   void end_waits();  // call when this node becomes a replica
 
   size_t attached() const { return table_.attached(); }
+  size_t observers() const { return table_.observers(); }
   bool any_needs_replies() const { return table_.any_needs_replies(); }
   OpenSlotReaders open_slot_readers() const { return table_.open_slot_readers(); }
   uint64_t open_slot_arrivals() const { return open_slot_arrivals_; }  // how often such a reader has come online
@@ -98,7 +100,7 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
            good_ >= static_cast<size_t>(env_.config.min_replicas_to_write);
   }
   std::vector<ReplicaRow> rows() const { return table_.rows(env_.clock.now(), env_.stream.has_module_write_from(0)); }
-  std::vector<uint64_t> connections() const;  // the client IDs of the attached replicas
+  std::vector<uint64_t> connections() const;  // the client IDs of the replicas that apply the stream
   void ask_for_acks();
   // Strict mode. Returns the copies of the data that are online. Disconnects the replicas that are not, or that have not
   // said what copy they have: they come back and say so.

@@ -92,12 +92,17 @@ void RoleDriver::stop_link() {
 
 // --- Replicas and sentinels.
 
+RoleMachine::Requester RoleDriver::requester_of(const server::Session& session) {
+  return {session.id, sender_.address_of(session), sender_.is_attached(session), sender_.is_observer(session.id)};
+}
+
 ProtocolReply RoleDriver::replconf(server::Session& session, std::span<const std::string_view> argv) {
   if (argv.size() == 3 && iequals(argv[1], "member")) {
     peers_[session.id] = &session;
-    return role_.greeted({session.id, sender_.address_of(session)}, argv[2]);
+    return role_.greeted(requester_of(session), argv[2]);
   }
-  if (argv.size() == 3 && iequals(argv[1], "backup")) return backups_.report(argv[2], to_unix_ms(clock_.wall_now()));
+  if (argv.size() >= 3 && iequals(argv[1], "backup"))
+    return backups_.report(argv.subspan(2), to_unix_ms(clock_.wall_now()));
   const ProtocolReply reply = sender_.replconf(session, argv);
   role_.replconf_received();
   return reply;
@@ -105,7 +110,7 @@ ProtocolReply RoleDriver::replconf(server::Session& session, std::span<const std
 
 ProtocolReply RoleDriver::psync(server::Session& session, std::span<const std::string_view> argv) {
   peers_[session.id] = &session;
-  const auto reply = role_.psync({session.id, sender_.address_of(session), sender_.is_attached(session)}, argv);
+  const auto reply = role_.psync(requester_of(session), argv);
   return reply ? *reply : sender_.psync(session, argv);
 }
 
@@ -160,7 +165,9 @@ std::optional<ReplicaFacts> RoleDriver::replica_facts() const {
 
 std::string RoleDriver::info() const {
   return replication_info(stream_, config_, replica_facts(), sender_.rows(), sender_.good(), role_.failover_state()) +
-         fmt::format("repl_required_modules:{}\r\n", sender_.required_modules()) + role_.info() + backups_.info();
+         fmt::format("connected_observers:{}\r\nrepl_required_modules:{}\r\n", sender_.observers(),
+                     sender_.required_modules()) +
+         role_.info() + backups_.info();
 }
 
 ReplicationMemory RoleDriver::memory() const {

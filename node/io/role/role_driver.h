@@ -33,6 +33,7 @@ class RoleDriver final : public Replication, private RoleLinks {
   PrimaryLink& primary_link() { return link_; }
   StateWriter& state_writer() { return state_writer_; }
   const UnappliedCommands& unapplied() const { return unapplied_; }
+  RoleMachine::Requester requester_of(const server::Session& session);
   std::optional<ReplicaFacts> replica_facts() const;  // empty for a primary
 
   void configure(const ReplicationConfig& config);

@@ -26,6 +26,19 @@ TEST(ModuleGuard, OnlyAnAttachedOutdatedReplicaStopsWrites) {
   EXPECT_TRUE(write_refusal(table).value_or("").starts_with("NOREPLICAS Replica 10.0.0.1:4 "));
 }
 
+TEST(ModuleGuard, AnObserverNeedsNoModules) {
+  ReplicaTable table;
+  AttachedReplica& observer = attach_to(table, 1, true, false);
+  observer.observer = true;
+  attach_to(table, 2, false, false).observer = true;
+  EXPECT_FALSE(write_refusal(table));
+  EXPECT_FALSE(sync_refusal(observer, {.json = true}));
+  EXPECT_TRUE(take_warnings(table, {.json = true}, true).empty());
+  ExpectedNodes expected;
+  expected.refresh(table, {}, {}, Seconds(60));
+  EXPECT_TRUE(expected.empty());
+}
+
 TEST(ModuleGuard, AnAbsentOutdatedNodeStopsOnlyTheFirstKeyAndOnlyForAWhile) {
   ExpectedNodes expected;
   const Instant start{};

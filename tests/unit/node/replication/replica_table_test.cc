@@ -27,6 +27,38 @@ TEST(ReplicaTable, CountsOnlyAttachedReplicas) {
   EXPECT_EQ(table.acked(0), 0u);
 }
 
+TEST(ReplicaTable, AnObserverIsInNoCountOfReplicas) {
+  ReplicaTable table;
+  table.enter(3, "127.0.0.1").observer = true;  // It has not sent PSYNC yet.
+  AttachedReplica& observer = online(table, 1, 10);
+  observer.observer = observer.holdfast = true;
+  table.acknowledge_synced(1, 10);
+  EXPECT_EQ(table.attached(), 1u) << "it needs the stream";
+  EXPECT_EQ(table.observers(), 1u);
+  EXPECT_EQ(table.acked(10), 0u);
+  EXPECT_EQ(table.acked_synced(10), 0u);
+  EXPECT_EQ(table.good(kStart, Seconds(10)), 0u);
+  EXPECT_TRUE(table.rows(kStart).empty());
+  EXPECT_FALSE(table.any_needs_replies());
+  online(table, 2, 10).open_slots = true;
+  EXPECT_TRUE(table.open_slot_readers().all);
+  EXPECT_EQ(table.silent(kStart + Seconds(61), Seconds(60)), (std::vector<uint64_t>{1, 2}));
+}
+
+TEST(FullSyncScheduler, OnlyReplicasThatKeepDataDecideTheDelay) {
+  ReplicationConfig config;
+  config.diskless_sync = true;
+  config.diskless_delay = Seconds(5);
+  config.diskless_max_replicas = 2;
+  FullSyncScheduler scheduler;
+  scheduler.add(1, true, kStart, false, true);
+  EXPECT_EQ(scheduler.deadline(config), kStart);
+  scheduler.add(2, true, kStart);
+  EXPECT_EQ(scheduler.deadline(config), kStart + Seconds(5));
+  scheduler.add(3, true, kStart);
+  EXPECT_EQ(scheduler.deadline(config), kStart);
+}
+
 TEST(ReplicaTable, AnnouncedAddressWins) {
   ReplicaTable table;
   auto& replica = online(table, 1, 10);

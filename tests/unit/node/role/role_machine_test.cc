@@ -205,6 +205,24 @@ TEST_F(RoleMachineTest, TheStateFileAppearsWithTheFirstReplicaAndNotesACleanShut
   EXPECT_EQ(state.history, stream_.history());
 }
 
+TEST_F(RoleMachineTest, ACrashedPrimaryRecoversNothingFromAnObserver) {
+  start_after_crash();
+  const std::string request = fmt::format("PSYNC {} {}", kSavedId.view(), kSavedOffset + 6);
+  const RoleMachine::Requester observer{.connection = kPeerConnection, .address = kPeer, .observer = true};
+  EXPECT_THAT(role_.psync(observer, split(request, ' ')).value_or(ProtocolReply()).text, StartsWith("LOADING"));
+  EXPECT_FALSE(env_.linked_to);
+  env_.run_for(2 * config_.recovery_timeout);
+  EXPECT_EQ(role_.state(), RoleState::primary);
+  EXPECT_FALSE(role_.psync(observer, split(request, ' ')));
+}
+
+TEST_F(RoleMachineTest, AnObserverCannotMakeAReplicaTakeOver) {
+  start_as_replica();
+  const std::string request = fmt::format("PSYNC {} {} FAILOVER", kSavedId.view(), kSavedOffset + 1);
+  EXPECT_FALSE(role_.psync({.connection = kPeerConnection, .address = kPeer, .observer = true}, split(request, ' ')));
+  EXPECT_EQ(role_.state(), RoleState::replica);
+}
+
 TEST_F(RoleMachineTest, RecoveryDoesNotEndInTheMiddleOfALoad) {
   start_after_crash();
   ASSERT_EQ(psync(kSavedId, kSavedOffset + 5), "CONTINUE");
