@@ -116,6 +116,8 @@ NodeCondition condition_of(std::string_view text) {
   node.logs_writes = is_set(info, "aof_enabled");
   node.log_ok = !failed(info, "aof_last_write_status");
   node.disk_free_bytes = parse_uint64(info.find("disk_free_bytes").value_or(""));
+  const auto archived = parse_int64(info.find("backup_archived_until_ms").value_or(""));
+  if (archived && *archived >= 0) node.archived_until_unix_ms = archived;
   node.write_obstacle = info.find("write_obstacle").value_or(guess_write_obstacle(info, node));
   if (node.write_obstacle == "memory") node.memory_full = true;
   node.replicas = replicas_of(info);

@@ -44,6 +44,7 @@ struct NodeCondition {
   bool logs_writes = false;
   bool log_ok = true;
   std::optional<uint64_t> disk_free_bytes;
+  std::optional<int64_t> archived_until_unix_ms;  // as an archiver has reported; 0: it has stored nothing yet
 
   std::string write_obstacle = "none";  // INFO's field of that name, or a guess for servers without it
   std::vector<Replica> replicas;        // of a primary, as it lists them

@@ -274,6 +274,28 @@ groups:
           summary: "The newest backup of {{ or $labels.master_name $labels.instance }} is {{ $value | humanizeDuration }} old"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastbackupoverdue"
 
+      # The archiver reports to the nodes, which still show its last report when it is dead. A node without group-name counts
+      # only while it is up, because it misses the reports otherwise. Redis and Valkey take no reports, so the archiver's own
+      # metric counts too, for as long as it is a scrape target.
+      - record: holdfast:backup_archived_until_timestamp_seconds
+        expr: >
+          max by (master_name) (last_over_time(holdfast_backup_archived_until_timestamp_seconds{master_name!=""}[7d]))
+          or on (master_name) (
+            (max by (instance) (last_over_time(holdfast_backup_archived_until_timestamp_seconds{master_name=""}[7d])) and on (instance) up == 1)
+            or max by (master_name, instance) (last_over_time(holdfast_archive_newest_timestamp_seconds[7d]) and on (job, instance) up)
+          )
+
+      # The value is 0 until the first upload, and -1 after REPLCONF BACKUP NONE.
+      - alert: HoldfastArchiveStale
+        expr: >
+          time() - (holdfast:backup_archived_until_timestamp_seconds > 0) > 15 * 60
+          or (holdfast:backup_archived_until_timestamp_seconds == 0 and holdfast:backup_archived_until_timestamp_seconds offset 15m == 0)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ or $labels.master_name $labels.instance }} is {{ if $value }}{{ $value | humanizeDuration }} behind{{ else }}still empty{{ end }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastarchivestale"
+
       - alert: HoldfastClientsNearlyFull
         expr: redis_connected_clients / redis_config_maxclients > 0.9
         for: 1m

@@ -38,6 +38,12 @@ Html with_commands(std::string_view text) {
   return shown;
 }
 
+Html archive_line(const ArchiveStatus& archive) {
+  if (!archive.is_stale)
+    return html("<p>The newest archived second was {}.</p>", page::time_ago(archive.until_unix_ms));
+  return html("<p><b class=\"bad\">Warning:</b> {} {}</p>", archive.summary, with_commands(archive.next_step));
+}
+
 Html now_section(const MonitoredPrimaryFacts& group, const GroupStatus& status) {
   Html shown = html(
       "<section class=\"now {}\"><h1 aria-live=\"polite\" aria-atomic=\"true\">{}<span>{}</span> <strong>{}</strong></h1>",
@@ -57,6 +63,7 @@ Html now_section(const MonitoredPrimaryFacts& group, const GroupStatus& status) 
     shown.add("<p>Do not stop a host now. {}</p>", status.health == Health::healthy ? status.why_no_host_may_stop : "");
   }
   for (const std::string& note : status.notes) shown.add("<p>{}</p>", note);
+  if (status.archive) shown.add(archive_line(*status.archive));
   return shown.add("</div></section>");
 }
 

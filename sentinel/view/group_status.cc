@@ -42,6 +42,33 @@ std::vector<std::string> notes_of(const MonitoredPrimaryFacts& group, const Grou
   return notes;
 }
 
+// A node forgets the reports when it restarts, and the archiver may not reach every node, so the newest report counts.
+std::optional<ArchiveStatus> archive_of(const GroupStatus& status, int64_t now_unix_ms) {
+  constexpr Seconds kStale{15 * 60};  // HoldfastArchiveStale has the same limit.
+  std::optional<int64_t> until;
+  for (const MemberRow& member : status.members) {
+    if (!member.is_spare && member.condition != nullptr)
+      until = std::max(until, member.condition->archived_until_unix_ms);
+  }
+  if (!until) return std::nullopt;
+  if (*until == 0) {
+    return ArchiveStatus{.is_stale = true,
+                         .summary = "The archiver has stored nothing yet, so no data can be restored from the archive.",
+                         .next_step = "If this lasts longer than a first upload, check the archiver's log."};
+  }
+  const Seconds age{std::max<int64_t>(now_unix_ms - *until, 0) / 1000};
+  ArchiveStatus archive{.until_unix_ms = *until, .age = age, .is_stale = age > kStale};
+  const std::string words = age < Seconds(10) ? fmt::format("{} s", age.count()) : page::span_words(age);
+  archive.summary = fmt::format("The newest archived second is {} old{}.", words,
+                                archive.is_stale ? ", so later writes cannot be restored" : "");
+  if (archive.is_stale) {
+    archive.next_step =
+        "Check that the archiver is running, and look for the cause in its log. If you have stopped archiving, send "
+        "`REPLCONF BACKUP NONE` to each node.";
+  }
+  return archive;
+}
+
 std::string_view reason_for(std::string_view cause) {
   if (cause == "crash") return ", which was down";
   if (cause == "emptied") return ", which had restarted without its data";
@@ -78,6 +105,7 @@ GroupStatus status_of(const MonitoredPrimaryFacts& group, int64_t now_unix_ms) {
   if (group.address.port != 0) status.primary = {status.name_at(group.address), group.address};
   add_headline(status, group, now_unix_ms);
   status.notes = notes_of(group, status, now_unix_ms);
+  status.archive = archive_of(status, now_unix_ms);
   status.history = history_of(group, status);
   return status;
 }

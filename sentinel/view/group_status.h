@@ -52,6 +52,14 @@ struct OfferedRecovery {
   std::string loss;
 };
 
+// The state of the continuous backup. It does not affect the group's health, so it never holds up maintenance.
+struct ArchiveStatus {
+  int64_t until_unix_ms = 0;  // This is the newest archived second, or 0 if nothing has been stored.
+  std::optional<Seconds> age{};
+  bool is_stale = false;
+  std::string summary{}, next_step{};
+};
+
 struct GroupStatus {
   Health health = Health::healthy;
   std::string summary{};
@@ -62,6 +70,7 @@ struct GroupStatus {
   std::string why_no_host_may_stop{};  // This is empty if any one host may be stopped.
   std::optional<OfferedRecovery> recovery{};
   std::vector<std::string> notes{};
+  std::optional<ArchiveStatus> archive{};  // This is empty unless an archiver has reported to a node.
   std::vector<MemberRow> members{};
   std::vector<PrimaryChange> history{};  // The newest is first.
 

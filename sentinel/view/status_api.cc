@@ -56,6 +56,15 @@ Json recovery_json(const std::optional<OfferedRecovery>& recovery) {
           {"loss", recovery->loss}};
 }
 
+Json archive_json(const std::optional<ArchiveStatus>& archive) {
+  if (!archive) return nullptr;
+  return {{"until_unix_ms", archive->age ? Json(archive->until_unix_ms) : Json()},
+          {"age_seconds", archive->age ? Json(archive->age->count()) : Json()},
+          {"stale", archive->is_stale},
+          {"summary", archive->summary},
+          {"next_step", archive->next_step}};
+}
+
 Json group_json(const MonitoredPrimaryFacts& group, const GroupStatus& status) {
   Json members = Json::array(), proxies = Json::array(), history = Json::array();
   for (const MemberRow& member : status.members) members.push_back(member_json(member));
@@ -84,6 +93,7 @@ Json group_json(const MonitoredPrimaryFacts& group, const GroupStatus& status) {
           {"may_stop_reason", status.why_no_host_may_stop},
           {"recovery", recovery_json(status.recovery)},
           {"notes", status.notes},
+          {"archive", archive_json(status.archive)},
           {"members", std::move(members)},
           {"proxies", std::move(proxies)},
           {"history", std::move(history)}};

@@ -4,6 +4,7 @@ import datetime
 import json
 import re
 import threading
+import time
 
 import pytest
 import redis
@@ -240,7 +241,7 @@ def test_backups_that_fail_or_stop(watched: Watched) -> None:
         prometheus = Prometheus(space, [watched.target(node)], rules_in_a_hurry().replace("26 * 3600", "2"))
 
         def expect(*alerts: str) -> None:
-            poll(lambda: {name for name in prometheus.firing() if "Backup" in name} == set(alerts), 40, f"only {alerts} fire", 0.2)
+            poll(lambda: {name for name in prometheus.firing() if "Backup" in name or "Archive" in name} == set(alerts), 40, f"only {alerts} fire", 0.2)
             watched.seen.update(alerts)
 
         node.cli("ACL", "SETUSER", "default", "-sync")
@@ -249,13 +250,15 @@ def test_backups_that_fail_or_stop(watched: Watched) -> None:
         node.cli("ACL", "SETUSER", "default", "+sync")
         assert back_up(node, directory).returncode == 0
         expect("HoldfastBackupOverdue")
+        node.cli("REPLCONF", "BACKUP", "ARCHIVED", "1000")
+        expect("HoldfastBackupOverdue", "HoldfastArchiveStale")
 
         node.stop()
         node, http_port = space.node("node", "", "--http-port", node.http_port), node.http_port
         node.http_port = http_port
         poll(lambda: prometheus.query("up == 1 unless on (instance) holdfast_backup_last_success_timestamp_seconds"), 40,
              "the restarted node is scraped", 0.2)
-        expect("HoldfastBackupOverdue")
+        expect("HoldfastBackupOverdue", "HoldfastArchiveStale")
         node.cli("REPLCONF", "BACKUP", "NONE")
         expect()
 
@@ -409,6 +412,7 @@ def expressions(panels, annotations=()):
 def test_every_panel_of_the_dashboard_has_data(watched):
     watched.config(watched.replicas()[0], "appendonly", "yes")
     assert back_up(watched.primary(), watched.space.subfolder("backups"), REDISCLI_AUTH=SECRET).returncode == 0
+    watched.primary().cli("REPLCONF", "BACKUP", "ARCHIVED", str(int(time.time() * 1000)))
     asked = set(expressions(BOARD["panels"], BOARD["annotations"]["list"]))
     assert len(asked) > 30 and not [each for each in asked if "$" in each]
 

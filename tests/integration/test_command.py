@@ -112,6 +112,15 @@ def test_switchover_moves_the_primary_under_a_connected_client(dev: Dev) -> None
     assert status == 1 and replica["name"] in text
 
 
+def test_a_stale_archive_is_shown_but_holds_up_no_maintenance(dev: Dev) -> None:
+    assert dev.group()["archive"] is None
+    dev.client(2).execute_command("REPLCONF", "BACKUP", "ARCHIVED", 1000)
+    archive = poll(lambda: dev.group()["archive"], 30, "the sentinel has read the report", 0.2)
+    assert archive["stale"] and archive["until_unix_ms"] == 1000
+    status, text = dev.run("status", "--wait")
+    assert status == 0 and "Warning: The newest archived second is" in text, text
+
+
 def test_status_has_an_exit_status_for_each_health_and_recover_asks_first(dev: Dev) -> None:
     dev.client().set("tea", "green")
     assert dev.run("status")[0] == 0

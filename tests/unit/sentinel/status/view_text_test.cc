@@ -35,6 +35,18 @@ TEST(ViewText, ShowsTheHeadlineTheMembersAndTheirProblems) {
   for (const std::string_view line : split(narrow, '\n')) EXPECT_LE(line.size(), 80u) << line;
 }
 
+TEST(ViewText, ShowsTheArchiveOnlyIfThereIsOne) {
+  SampleGroup group;
+  Json older = document_of({group});
+  EXPECT_THAT(view_text(older, {}), ::testing::Not(HasSubstr("archive")));
+  older["groups"][0].erase("archive");
+  EXPECT_THAT(view_text(older, {}), ::testing::StartsWith("shop is healthy."));
+  group.condition(1).archived_until_unix_ms = 0;
+  EXPECT_THAT(view_text(document_of({group}), {}), HasSubstr("\nWarning: The archiver has stored nothing yet"));
+  group.condition(1).archived_until_unix_ms = 1;
+  EXPECT_THAT(view_text(document_of({group}), {}), HasSubstr("\nThe newest archived second is 0 s old.\n"));
+}
+
 TEST(ViewText, NamesCannotControlTheTerminal) {
   SampleGroup group;
   group.name = group.report.listed[0].name.host = "\x1b[2J";

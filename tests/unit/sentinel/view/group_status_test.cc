@@ -44,6 +44,29 @@ TEST(Headline, AHealthyGroupMayLoseAnyHost) {
                                           "10.0.0.2:26379", "10.0.0.3:26379"));
 }
 
+TEST(ArchiveStatus, ShowsTheNewestReportAndNeverAffectsTheHealth) {
+  SampleGroup group;
+  EXPECT_FALSE(group.view().archive);
+  const auto archive = [&] { return group.view().archive.value_or(ArchiveStatus()); };
+  group.condition(2).archived_until_unix_ms = 0;
+  EXPECT_TRUE(archive().is_stale);
+  EXPECT_FALSE(archive().age);
+  EXPECT_THAT(archive().summary, HasSubstr("has stored nothing yet"));
+
+  group.condition(3).archived_until_unix_ms = 99'000;
+  EXPECT_TRUE(archive().is_stale);
+  EXPECT_EQ(archive().summary, "The newest archived second is 15 min old, so later writes cannot be restored.");
+  EXPECT_THAT(archive().next_step, HasSubstr("Check that the archiver is running"));
+  expect_headline(group, Health::healthy, Recovers::not_needed, "db1 is the primary and accepts writes");
+  EXPECT_EQ(group.view().why_no_host_may_stop, "");
+
+  group.condition(1).archived_until_unix_ms = 100'000;
+  EXPECT_FALSE(archive().is_stale);
+  EXPECT_EQ(archive().next_step, "");
+  group.condition(2).archived_until_unix_ms = INT64_MAX;  // The archiver's clock is ahead.
+  EXPECT_EQ(archive().summary, "The newest archived second is 0 s old.");
+}
+
 TEST(Headline, NoHostMayStopUntilTheLastOneIsFullyBack) {
   const std::function<void(SampleGroup&)> delays[] = {
       [](SampleGroup& group) { group.node(3).identified = false; },
