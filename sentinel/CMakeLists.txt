@@ -57,7 +57,8 @@ set(recommended ${CMAKE_SOURCE_DIR}/configs/recommended)
 add_custom_command(OUTPUT ${cli_samples}
                    COMMAND ${CMAKE_COMMAND} -D FOLDER=${recommended} -D OUTPUT=${cli_samples} -P
                            ${CMAKE_CURRENT_SOURCE_DIR}/cli/embed.cmake
-                   DEPENDS cli/embed.cmake ${recommended}/node.conf ${recommended}/sentinel.conf ${recommended}/proxy.conf)
+                   DEPENDS cli/embed.cmake ${recommended}/node.conf ${recommended}/sentinel.conf ${recommended}/proxy.conf
+                           ${recommended}/archive.conf)
 holdfast_library(sentinel/cli GENERATED ${cli_samples} DEPENDS common/base common/time common/fs common/resp common/access common/config
                  common/page sentinel/metrics sentinel/status LIBRARIES OpenSSL::Crypto)
 holdfast_library(sentinel/cli/io ASIO DEPENDS common/base common/time common/fs common/log common/config common/net

@@ -48,7 +48,10 @@ void check_config_report(Findings& findings, const ServiceFacts& facts) {
     }
     findings.push_back({is_error ? Level::problem : Level::warning,
                         line.starts_with('/') ? printable(line) : file + ": " + printable(line),
-                        is_error ? "Correct this, because the service cannot start with it." : ""});
+                        !is_error ? ""
+                        : facts.service.role == Role::archive
+                            ? "Correct this, because the archiver needs it to store new writes."
+                            : "Correct this, because the service cannot start with it."});
   }
   if (facts.valid) {
     findings.push_back({Level::ok, file + " is valid."});
@@ -133,6 +136,20 @@ void check_member_lists(Findings& findings, std::span<const ServiceFacts> servic
                         fmt::format("{} and {} list different members.", printable(first->config_file),
                                     printable(service.config_file)),
                         "Run 'holdfast init member' with the right names."});
+  }
+}
+
+// An archiver that cannot reach the members keeps running, so only the age of its archive would show it.
+void check_archiver(Findings& findings, const Service& archiver, std::span<const ServiceFacts> services) {
+  const std::vector<std::string> hosts = listed_members(archiver.config);
+  for (const ServiceFacts& facts : services) {
+    const Service& other = facts.service;
+    const std::vector<std::string> members = listed_members(other.config);
+    if (other.role == Role::archive || other.group() != archiver.group()) continue;
+    if (std::ranges::find_first_of(hosts, members) == hosts.end()) continue;
+    if (!other.config.enables("tls-replication") || archiver.config.enables("tls-replication")) continue;
+    add_once(findings, {Level::problem, fmt::format("{} does not use TLS, but the members do.", archiver.title()),
+                        "Run 'holdfast init archive' again with its location and the members' names."});
   }
 }
 
@@ -260,6 +277,7 @@ Findings diagnose_host(std::span<const ServiceFacts> services) {
   for (const ServiceFacts& facts : services) {
     check_unit(findings, facts, shared_ports);
     check_config_report(findings, facts);
+    if (facts.service.role == Role::archive) check_archiver(findings, facts.service, services);
     const auto has_same_disk = [&](const ServiceFacts& node) {
       return node.service.role == Role::node && node.space && facts.space && node.space->total == facts.space->total;
     };

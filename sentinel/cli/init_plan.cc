@@ -11,73 +11,6 @@ namespace holdfast::sentinel::cli {
 
 namespace {
 
-template <class Value, class Key>
-Value found_in(const std::map<Key, Value>& map, const std::type_identity_t<Key>& key) {
-  const auto found = map.find(key);
-  return found == map.end() ? Value() : found->second;
-}
-
-Service with_present_config(Service service, const InitFacts& facts) {
-  service.config = ConfigText(found_in(facts.files, service.config_file));
-  return service;
-}
-
-// Returns whether the config file is missing, or says only what the package has put there.
-bool is_unused(const Service& service, const InitFacts& facts) {
-  const auto directives = service.config.all({});
-  return directives.empty() || directives == ConfigText(found_in(facts.package_samples, service.role)).all({});
-}
-
-// Returns whether the config file stems from the recommended samples, so that init can update it in place.
-bool is_recommended(const Service& service) {
-  const char* option = service.role == Role::proxy ? "sentinel-pass-file" : "requirepass-file";
-  return !service.group().empty() && service.config.value(option) == password_files_of(service).admin;
-}
-
-bool lists_this_host(const std::vector<std::string>& members, const InitFacts& facts) {
-  return std::ranges::any_of(members, [&](const std::string& name) { return facts.own_names.contains(name); });
-}
-
-bool lists_any_of(const Service& service, const std::vector<std::string>& hosts) {
-  const std::vector<std::string> members = listed_members(service.config);
-  return std::ranges::find_first_of(members, hosts) != members.end();
-}
-
-Service local_node(const InitFacts& facts) {
-  return with_present_config(installed_service(Role::node, std::to_string(kNodePort)), facts);
-}
-
-bool uses_tls_files(const Service& service, const InitFacts& facts) {
-  const UnitState state = found_in(facts.units, service.unit);
-  return (state.active || state.enabled) && service.config.value("tls-cert-file") == kCertificateFile;
-}
-
-std::vector<Service> recommended_proxies(const InitFacts& facts) {
-  const std::string prefix = fmt::format("{}/proxy-", kConfigDirectory), suffix = ".conf";
-  std::vector<Service> proxies;
-  for (const auto& [path, text] : facts.files) {
-    if (!path.starts_with(prefix) || !path.ends_with(suffix)) continue;
-    const std::string instance = path.substr(prefix.size(), path.size() - prefix.size() - suffix.size());
-    Service proxy = with_present_config(installed_service(Role::proxy, instance), facts);
-    if (is_recommended(proxy)) proxies.push_back(std::move(proxy));
-  }
-  return proxies;
-}
-
-Service proxy_to_init(const Request& request, const InitFacts& facts) {
-  std::vector<Service> proxies = recommended_proxies(facts);
-  std::ranges::stable_partition(proxies, [&](const Service& proxy) { return lists_any_of(proxy, request.operands); });
-  for (const Service& proxy : proxies) {
-    const bool matches = (request.port == 0 || request.port == proxy.config.port("port", kNodePort)) &&
-                         (request.group.empty() || request.group == proxy.group());
-    if (matches) return proxy;
-  }
-  const UnitState node = found_in(facts.units, installed_service(Role::node, std::to_string(kNodePort)).unit);
-  const bool beside_node = node.active || node.enabled || lists_this_host(request.operands, facts);
-  const uint16_t port = request.port != 0 ? request.port : beside_node ? kSecondProxyPort : kNodePort;
-  return with_present_config(installed_service(Role::proxy, std::to_string(port)), facts);
-}
-
 class Planner {
  public:
   Planner(const Request& request, const InitFacts& facts)
@@ -97,17 +30,19 @@ class Planner {
     if (auto shared = check_app_password(); !shared) return std::unexpected(shared.error());
     for (const auto& [path, text] : facts_.tls_files) write(path, text);
     for (const Service& service : present_) {
-      plan_service(service);
+      if (auto planned = plan_service(service); !planned) return std::unexpected(planned.error());
       if (auto free = check_ports(service, plan_.services.back()); !free) return std::unexpected(free.error());
     }
     if (is_member() && request_.has_tls()) plan_local_clients();
     check_other_nodes();
+    if (!is_archive()) update_archivers();
     if (plan_.files.empty() && plan_.actions.empty()) plan_.concerns.clear();
     return plan_;
   }
 
  private:
   bool is_member() const { return request_.command == Command::init_member; }
+  bool is_archive() const { return request_.command == Command::init_archive; }
   bool is_new() const { return !is_recommended(present_.back()); }
   UnitState state_of(const Service& service) const { return found_in(facts_.units, service.unit); }
 
@@ -127,24 +62,29 @@ class Planner {
       if (state.active || state.enabled) plan_.actions.push_back({UnitAction::Kind::disable, *service});
     }
     if (plan_.actions.empty()) return plan_;
+    group_ = present_.front().group();
+    for (const std::string& unit : update_archivers()) {
+      plan_.warnings.push_back(fmt::format(
+          "{} keeps running here. Before you remove this host, run 'holdfast init archive' on another.", unit));
+    }
     concern("This host is not among the new members, so it leaves the group. Its services stop, and its data stays.");
     if (facts_.stop_obstacle) concern("No host should be stopped now. {}", *facts_.stop_obstacle);
     return plan_;
   }
 
   Result<> choose_group() {
-    group_ = request_.group;
+    group_ = is_archive() && request_.group.empty() ? group_to_archive(present_.back()) : request_.group;
     for (const Service& service : present_) {
       const std::string configured = service.group();
       if (!is_recommended(service)) {
-        if (service.role == Role::proxy || configured.empty()) continue;
+        if (is_client(service.role) || configured.empty()) continue;
         return fail("{} joins a group without using {}, so init cannot maintain it. Edit its group-members yourself.",
                     service.config_file, kPasswordFile);
       }
       if (!group_.empty() && group_ != configured) {
         return fail("{} belongs to the group {}. {}", service.config_file, printable(configured),
-                    is_member() ? "Leave out --group, or move that file away to start again."
-                                : "To add a proxy for another group, give it another --port.");
+                    service.role != Role::proxy ? "Leave out --group, or move that file away to start again."
+                                                : "To add a proxy for another group, give it another --port.");
       }
       group_ = configured;
     }
@@ -162,11 +102,11 @@ class Planner {
     }
     const access::Passwords installed = found_in(facts_.passwords, kPasswordFile);
     if (!is_member() || !is_new() || facts_.new_password.empty() || facts_.new_password == installed) return {};
-    for (const Service& proxy : recommended_proxies(facts_)) {
-      if (!password_files_of(proxy).are_shared() || lists_any_of(proxy, request_.operands)) continue;
+    for (const Service& client : recommended_clients(facts_)) {
+      if (!password_files_of(client).are_shared() || lists_any_of(client, request_.operands)) continue;
       return fail(
           "{} serves other members with the password in {}. Disable it and move {} away, and set it up again after this member.",
-          proxy.unit, kPasswordFile, proxy.config_file);
+          client.unit, kPasswordFile, client.config_file);
     }
     return {};
   }
@@ -207,7 +147,10 @@ class Planner {
         concern("The name {} does not resolve. Check its spelling, or add it to DNS or /etc/hosts.", host);
       }
     }
-    if (!is_member() && !before.empty() && kept == 0) {
+    if (is_archive() && !before.empty() && kept == 0) {
+      concern("{} now archives {}. If the new names are another group, the present one would no longer have a backup.",
+              present_[0].unit, fmt::join(before, ", "));
+    } else if (!is_member() && !before.empty() && kept == 0) {
       concern(
           "{} now serves {}. If the new names are another group, its clients would use that group's data. To add a proxy for another group, give it another --port.",
           present_[0].unit, fmt::join(before, ", "));
@@ -240,6 +183,7 @@ class Planner {
     const bool corrects = replaces && !members_accept(found_in(facts_.passwords, files_.app));
     for (const auto& [path, purpose] : {std::pair(files_.app, "app"), std::pair(files_.http, "http")}) {
       access::Passwords derived = found_in(facts_.passwords, path);
+      if (is_archive() && path == files_.app && derived.empty()) continue;
       if (derived.empty() || (corrects && derived == access::Passwords{derived_password(before[0], group_, purpose)})) {
         if (!derived.empty()) concern("The password in {} is derived from it, and changes too.", path);
         derived = {derived_password(password.at(0), group_, purpose)};
@@ -251,6 +195,7 @@ class Planner {
 
   // A member with another password for applications would lock them all out once it became the primary.
   Result<> check_app_password() {
+    if (is_archive()) return {};
     const bool is_derived = plan_.files.contains(files_.app);
     const Service& last = present_.back();
     ConfigText updated = last.config;
@@ -291,24 +236,61 @@ class Planner {
     }
     ConfigText config = recommended_config(present.role, group_, request_.cache);
     if (present.role == Role::node) declare_app_user(config);
-    if (present.role != Role::proxy) return config;
+    if (!is_client(present.role)) return config;
     config.set("sentinel-pass-file", {files_.admin});
     config.set("masterauth-file", {files_.admin});
     config.set("http-password-file", {files_.http});
-    config.set("port", {present.unit.substr(present.unit.find('@') + 1)});
+    if (present.role == Role::proxy) config.set("port", {instance_of(present)});
     if (facts_.used_ports.contains(config.port("http-port")) && !state_of(present).active) {
-      plan_.warnings.push_back(fmt::format("Port {} is in use, so this proxy has no HTTP port. Set one in {}.",
-                                           config.value("http-port"), present.config_file));
+      plan_.warnings.push_back(fmt::format("Port {} is in use, so this {} has no HTTP port. Set one in {}.",
+                                           config.value("http-port"), noun_of(present.role), present.config_file));
       config.remove("http-port");
     }
     return config;
   }
 
   bool inherits_tls(const Service& service) const {
-    const ConfigText node = local_node(facts_).config;
-    return service.role == Role::proxy && files_.are_shared() && !service.config.has("tls-cert-file") &&
-           node.value("group-name") == group_ && node.enables("tls-replication") &&
-           node.value("tls-cert-file") == kCertificateFile;
+    if (!is_client(service.role) || !files_.are_shared() || service.config.has("tls-cert-file")) return false;
+    std::vector<Service> others = recommended_services(is_archive() ? Role::proxy : Role::archive, facts_);
+    others.push_back(local_node(facts_));
+    return std::ranges::any_of(others, [&](const Service& other) {
+      return other.group() == group_ && password_files_of(other).are_shared() &&
+             other.config.enables("tls-replication") && other.config.value("tls-cert-file") == kCertificateFile;
+    });
+  }
+
+  // An archiver that kept the former members or credentials would stop recording, long after this command has succeeded. It
+  // is not among the plan's services, because their check would make the members depend on the store. Returns the running ones.
+  std::vector<std::string> update_archivers() {
+    std::vector<std::string> units;
+    for (Service archiver : recommended_services(Role::archive, facts_)) {
+      if (archiver.group() != group_ || password_files_of(archiver).admin != files_.admin) continue;
+      if (!lists_any_of(archiver, request_.operands) && !lists_any_of(archiver, listed_members(present_[0].config)))
+        continue;
+      const std::string before = archiver.config.text();
+      set_members(archiver.config, Role::archive, request_.operands);
+      if (request_.has_tls() && !retires_host(request_, facts_)) enable_tls(archiver.config, Role::archive);
+      const bool changes = archiver.config.text() != before;
+      if (changes) write(archiver.config_file, archiver.config.text());
+      const UnitState state = state_of(archiver);
+      if (!state.active) continue;
+      units.push_back(archiver.unit);
+      if (changes || state.outdated) plan_.actions.push_back({UnitAction::Kind::restart, archiver});
+    }
+    return units;
+  }
+
+  Result<> plan_location(const Service& present, Service& wanted) {
+    const std::string former = is_recommended(present) ? present.config.value("archive-to") : "";
+    auto planned = plan_archive(request_, facts_.archive, former, wanted);
+    if (!planned) return std::unexpected(planned.error());
+    plan_.archive = *std::move(planned);
+    std::ranges::copy(plan_.archive.concerns, std::back_inserter(plan_.concerns));
+    if (plan_.archive.rclone_config) plan_.files[kRcloneConfigFile] = *plan_.archive.rclone_config;
+    if (plan_.archive.replaces_remote) {
+      write(fmt::format("{}.before-init", kRcloneConfigFile), facts_.archive.installed_rclone_config);
+    }
+    return {};
   }
 
   // This host's backups and proxy also connect to the nodes. The proxy cannot change yet, because the primary may be without TLS.
@@ -350,7 +332,7 @@ class Planner {
         kAppUser, custom->server.member, wanted.config_file, is_new() ? " after init, and restart the node" : " first");
   }
 
-  void plan_service(const Service& present) {
+  Result<> plan_service(const Service& present) {
     Service wanted = present;
     if (!is_recommended(present)) wanted.config = fresh_config(present);
     set_members(wanted.config, wanted.role, request_.operands);
@@ -360,10 +342,17 @@ class Planner {
       check_custom_app_user(present, wanted);
       set_app_passwords(wanted.config, app_passwords_);
     }
+    if (is_archive()) {
+      if (auto planned = plan_location(present, wanted); !planned) return planned;
+    }
     const bool changes = wanted.config.text() != present.config.text();
     if (changes) write(wanted.config_file, wanted.config.text());
     plan_.services.push_back(wanted);
+    plan_action(present, wanted, changes || plan_.archive.drop_in.has_value());
+    return {};
+  }
 
+  void plan_action(const Service& present, const Service& wanted, bool changes) {
     const UnitState state = state_of(present);
     const bool is_node = wanted.role == Role::node;
     if (!state.active || !(state.outdated || (is_node ? node_must_restart(present, wanted) : changes))) {
@@ -399,7 +388,7 @@ class Planner {
       }
       if (!facts_.used_ports.contains(port) || std::ranges::find(own, port) != own.end()) continue;
       return fail("The {} needs port {}, but another program listens there. 'ss -ltnp sport = {}' names it. {}",
-                  name_of(wanted.role), port, port,
+                  noun_of(wanted.role), port, port,
                   wanted.role == Role::proxy ? "Stop it, or use --port." : "Stop it, or give it another port.");
     }
     return {};
@@ -420,13 +409,13 @@ class Planner {
     });
   }
 
-  // Returns whether a proxy's new TLS files replace those of another service on this host.
+  // Returns whether the new TLS files of a proxy or an archiver replace those of another service on this host.
   bool check_shared_tls_files() {
     if (is_member() || !replaces_tls_files()) return false;
     std::vector<std::string> units;
     if (node_uses_tls_files(facts_)) units.push_back(local_node(facts_).unit);
-    for (const Service& proxy : recommended_proxies(facts_)) {
-      if (proxy.unit != present_.back().unit && uses_tls_files(proxy, facts_)) units.push_back(proxy.unit);
+    for (const Service& client : recommended_clients(facts_)) {
+      if (client.unit != present_.back().unit && uses_tls_files(client, facts_)) units.push_back(client.unit);
     }
     if (!units.empty()) concern("The new TLS files also apply to {}.", fmt::join(units, " and "));
     return !units.empty();
@@ -471,37 +460,6 @@ class Planner {
 };
 
 }  // namespace
-
-// The sentinel comes first, because it must know a new list before the node does.
-std::vector<Service> services_to_init(const Request& request, const InitFacts& facts) {
-  if (request.command == Command::init_proxy) return {proxy_to_init(request, facts)};
-  return {with_present_config(installed_service(Role::sentinel, std::to_string(kSentinelPort)), facts),
-          with_present_config(installed_service(Role::node, std::to_string(kNodePort)), facts)};
-}
-
-PasswordFiles password_files_to_init(const Request& request, const InitFacts& facts) {
-  const Service service = services_to_init(request, facts).back();
-  if (service.role != Role::proxy || is_recommended(service)) return password_files_of(service);
-  std::vector<Service> sharers = recommended_proxies(facts);
-  sharers.push_back(local_node(facts));
-  std::erase_if(sharers,
-                [](const Service& one) { return !is_recommended(one) || !password_files_of(one).are_shared(); });
-  const auto has_same_group = [&](const Service& one) {
-    return (request.group.empty() || request.group == one.group()) &&
-           (lists_any_of(one, request.operands) ||
-            (one.role == Role::node && lists_this_host(request.operands, facts)));
-  };
-  return sharers.empty() || std::ranges::any_of(sharers, has_same_group) ? PasswordFiles()
-                                                                         : own_password_files(service);
-}
-
-bool retires_host(const Request& request, const InitFacts& facts) {
-  const Service sentinel = services_to_init(request, facts).front();
-  return request.command == Command::init_member && is_recommended(sentinel) &&
-         lists_this_host(listed_members(sentinel.config), facts) && !lists_this_host(request.operands, facts);
-}
-
-bool node_uses_tls_files(const InitFacts& facts) { return uses_tls_files(local_node(facts), facts); }
 
 Result<InitPlan> plan_init(const Request& request, const InitFacts& facts) { return Planner(request, facts).plan(); }
 

@@ -19,7 +19,7 @@ constexpr std::string_view kUnknownPath = "ERR no such path";
 
 Explanation explain_rejection(const Probe& probe, const std::string& who) {
   const std::string& error = probe.detail;
-  if (error.contains("No such master")) {
+  if (lacks_group(probe)) {
     return {who + " monitors no group of this name.", "Use the same group name on all hosts."};
   }
   if (predates_view(probe)) return {who + " runs Holdfast 0.5.0 or earlier.", "Upgrade it."};
@@ -109,6 +109,17 @@ std::optional<Json> view_of(const Probe& sentinel) {
 
 bool predates_view(const Probe& sentinel) {
   return sentinel.fault == Fault::rejected && sentinel.detail.starts_with(kUnknownPath);
+}
+
+bool lacks_group(const Probe& sentinel) { return sentinel.detail.contains("No such master"); }
+
+std::optional<uint64_t> backlog_size(const Probe& node) {
+  if (node.fault != Fault::none) return std::nullopt;
+  constexpr std::string_view kField = "repl_backlog_size:";
+  for (const std::string_view line : split(node.replies.front().text, '\n')) {
+    if (line.starts_with(kField)) return parse_uint64(trim(line.substr(kField.size())));
+  }
+  return std::nullopt;
 }
 
 bool is_strict(const Probe& node) {

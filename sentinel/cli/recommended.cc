@@ -64,9 +64,9 @@ PasswordFiles password_files_of(const Service& service) {
 std::string default_group_name() { return ConfigText(kNodeSample).value("group-name"); }
 
 ConfigText recommended_config(Role role, const std::string& group, bool cache) {
-  if (role == Role::proxy) {
-    ConfigText config(kProxySample);
-    config.set("proxy-group", {group});
+  if (is_client(role)) {
+    ConfigText config(role == Role::proxy ? kProxySample : kArchiveSample);
+    config.set(fmt::format("{}-group", name_of(role)), {group});
     return config;
   }
   ConfigText config(role == Role::sentinel ? std::string(kSentinelSample)
@@ -83,22 +83,22 @@ ConfigText recommended_config(Role role, const std::string& group, bool cache) {
 
 void set_members(ConfigText& config, Role role, const std::vector<std::string>& hosts) {
   if (std::ranges::is_permutation(listed_members(config), hosts)) return;
-  if (role != Role::proxy) {
+  if (!is_client(role)) {
     config.set("group-members", hosts);
     config.set("group-size", {std::to_string(hosts.size())});
     return;
   }
-  const config::Words last = config.arguments("proxy-sentinel");
+  const config::Words last = config.arguments(sentinel_option(role));
   std::vector<config::Words> sentinels;
   for (const std::string& host : hosts) {
     sentinels.push_back({host, last.size() == 2 ? last[1] : std::to_string(kSentinelPort)});
   }
-  config.replace({"proxy-sentinel"}, sentinels);
+  config.replace({sentinel_option(role)}, sentinels);
 }
 
 void enable_tls(ConfigText& config, Role role) {
   if (!config.has("tls-cert-file")) config.append("\n# TLS. See operating/tls.md.\n");
-  if (role != Role::proxy && config.port("tls-port") == 0) {
+  if (!is_client(role) && config.port("tls-port") == 0) {
     config.set("tls-port", {std::to_string(config.port("port", role == Role::node ? kNodePort : kSentinelPort))});
     config.set("port", {"0"});
   }

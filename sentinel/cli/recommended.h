@@ -26,7 +26,7 @@ struct PasswordFiles {
   std::string admin = kPasswordFile, app = kAppPasswordFile, http = kHttpPasswordFile;
   bool are_shared() const { return admin == kPasswordFile; }
 };
-// The proxy of a host's second group has its own files, such as /etc/holdfast/proxy-6380.password.
+// The proxy or archiver of a host's second group has its own files, such as /etc/holdfast/proxy-6380.password.
 PasswordFiles own_password_files(const Service& proxy);
 // Returns those that the service's config file uses.
 PasswordFiles password_files_of(const Service& service);
@@ -37,7 +37,8 @@ std::string default_group_name();
 ConfigText recommended_config(Role role, const std::string& group, bool cache);
 
 void set_members(ConfigText& config, Role role, const std::vector<std::string>& hosts);
-// A member then accepts only TLS. A proxy uses it towards the members, and its own clients stay on loopback without it.
+// A member then accepts only TLS. A proxy or an archiver uses it towards the members. The proxy's own clients stay on
+// loopback without it.
 void enable_tls(ConfigText& config, Role role);
 
 void declare_app_user(ConfigText& node);

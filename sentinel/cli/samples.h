@@ -5,6 +5,6 @@
 
 namespace holdfast::sentinel::cli {
 
-extern const std::string_view kNodeSample, kSentinelSample, kProxySample;
+extern const std::string_view kNodeSample, kSentinelSample, kProxySample, kArchiveSample;
 
 }  // namespace holdfast::sentinel::cli

@@ -47,8 +47,7 @@ std::string Service::path_of(const std::string& option) const {
 std::string Service::title() const { return unit.empty() ? fmt::format("The {}", noun_of(role)) : unit; }
 
 Service installed_service(Role role, std::string_view instance) {
-  const bool has_prefix = role == Role::proxy || role == Role::archive;
-  const std::string stem = has_prefix ? fmt::format("{}-{}", name_of(role), instance) : std::string(instance);
+  const std::string stem = is_client(role) ? fmt::format("{}-{}", name_of(role), instance) : std::string(instance);
   return {.role = role,
           .unit = fmt::format("holdfast-{}@{}", name_of(role), instance),
           .config_file = fmt::format("{}/{}.conf", kConfigDirectory, stem),

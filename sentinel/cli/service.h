@@ -19,6 +19,9 @@ inline constexpr uint16_t kSecondProxyPort = 7379;  // where a node, or Redis, m
 inline constexpr const char* kConfigDirectory = "/etc/holdfast";
 inline constexpr const char* kServiceUser = "holdfast";
 
+// Returns whether the role runs on any host, and finds the members through their sentinels.
+constexpr bool is_client(Role role) { return role == Role::proxy || role == Role::archive; }
+
 std::string_view name_of(Role role);  // as in the names of units and files
 std::string_view noun_of(Role role);  // for messages
 

@@ -90,7 +90,7 @@ def test_a_backup_that_is_interrupted_leaves_nothing(tmp_path):
 
 
 @pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="no systemd on this machine")
-@pytest.mark.parametrize("name", ["node", "sentinel", "proxy", "backup"])
+@pytest.mark.parametrize("name", ["node", "sentinel", "proxy", "archive", "backup"])
 def test_systemd_accepts_the_units(tmp_path, name):
     text = (DEPLOY / f"systemd/holdfast-{name}@.service").read_text()
     unit = tmp_path / f"holdfast-{name}@1.service"

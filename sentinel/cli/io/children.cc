@@ -7,10 +7,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <csignal>
 
+#include "common/base/text.h"
 #include "common/net/owned_descriptor.h"
 #include "sentinel/cli/io/host.h"
 
@@ -50,7 +52,10 @@ Result<pid_t> start_child(const Launch& launch, int output) {
   std::vector<char*> arguments, variables;
   for (const std::string& argument : launch.arguments) arguments.push_back(const_cast<char*>(argument.c_str()));
   arguments.push_back(nullptr);
-  for (char** entry = environ; *entry != nullptr; ++entry) {
+  if (launch.environment) {
+    for (const std::string& variable : *launch.environment) variables.push_back(const_cast<char*>(variable.c_str()));
+  }
+  for (char** entry = environ; !launch.environment && *entry != nullptr; ++entry) {
     if (!launch.own_options || !std::string_view(*entry).starts_with("HOLDFAST_")) variables.push_back(*entry);
   }
   variables.push_back(nullptr);
@@ -94,11 +99,25 @@ Finished run_child(const Launch& launch) {
   return finished;
 }
 
+std::vector<std::string> unit_environment(const Service& service) {
+  const Finished shown = run_child({{"systemctl", "show", "--value", "--property=Environment", service.unit}});
+  std::vector<std::string> variables;
+  if (shown.succeeded) variables = config::split_line(trim(shown.output)).value_or(config::Words());
+  for (const std::string_view usual :
+       {"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/var/lib/holdfast"}) {
+    const auto sets_it = [&](const std::string& one) { return one.starts_with(usual.substr(0, usual.find('=') + 1)); };
+    if (std::ranges::none_of(variables, sets_it)) variables.emplace_back(usual);
+  }
+  return variables;
+}
+
 Finished check_service(const Service& service) {
   Launch launch = launch_of(service);
   launch.arguments.emplace_back("--check-config");
   launch.own_options = !service.unit.empty();
   if (!service.unit.empty() && ::geteuid() == 0) launch.account = service_account();
+  // With the credentials in root's variables, the trial upload could succeed although the service's uploads fail.
+  if (!service.unit.empty() && service.role == Role::archive) launch.environment = unit_environment(service);
   return run_child(launch);
 }
 

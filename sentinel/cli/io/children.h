@@ -25,7 +25,11 @@ struct Launch {
   std::string directory;               // "": this process's
   std::optional<Account> account;
   bool own_options = false;  // Leaves out the HOLDFAST_* variables, which would override the config file.
+  std::optional<std::vector<std::string>> environment;  // replaces this process's
 };
+
+// Returns the variables with which systemd starts the service.
+std::vector<std::string> unit_environment(const Service& service);
 
 // Returns how to run a service's program with its config file. The programs are beside this one.
 Launch launch_of(const Service& service);

@@ -6,6 +6,7 @@
 
 #include "common/base/random.h"
 #include "common/config/password_file.h"
+#include "sentinel/cli/io/archive_host.h"
 #include "sentinel/cli/io/certificate_chain.h"
 #include "sentinel/cli/io/commands.h"
 #include "sentinel/cli/io/group_client.h"
@@ -49,7 +50,7 @@ Result<PasswordSource> obtain_password(const Request& request, InitFacts& facts)
     }
     facts.new_password = {*typed};
     if (!typed->empty()) return PasswordSource::typed;
-    if (!may_generate) return fail("A proxy needs the password that the members have in {}.", kPasswordFile);
+    if (!may_generate) return fail("This host needs the password that the members have in {}.", kPasswordFile);
   }
   facts.new_password = {fmt::format("{:016x}{:016x}", system_random(), system_random())};
   return PasswordSource::generated;
@@ -69,8 +70,8 @@ Result<> read_tls_files(const Request& request, InitFacts& facts) {
   auto checked = check_member_certificate(target_of({}, request).value().tls.value());
   if (checked || is_member) return checked;
   return fail(
-      "This host is a member, and its proxy shares the member's TLS files. To keep those, leave out the --tls options.\n{}",
-      checked.error().text);
+      "This host is a member, and its {} shares the member's TLS files. To keep those, leave out the --tls options.\n{}",
+      request.command == Command::init_proxy ? "proxy" : "archiver", checked.error().text);
 }
 
 void locate_members(const Request& request, InitFacts& facts) {
@@ -106,14 +107,25 @@ Result<> probe_other_nodes(const Request& request, InitFacts& facts) {
     if (!is_own && !facts.unresolved_names.contains(host))
       target.nodes.push_back({host, Role::node, {host, kNodePort}});
   }
+  const Service service = services_to_init(request, facts).back();
+  if (service.role == Role::archive) target.group = group_to_archive(service);
   const auto client =
       GroupClient::open(target, facts.new_password.empty() ? facts.passwords[files.admin] : facts.new_password);
   if (!client) return std::unexpected(client.error());
   facts.other_nodes = client->probe(target.nodes);
-  const Service node = services_to_init(request, facts).back();
   const auto own = std::ranges::find_first_of(request.operands, facts.own_names);
-  if (node.role == Role::node && own != request.operands.end() && facts.units[node.unit].active &&
-      node.config.all({"user", kAppUser}).empty()) {
+  if (service.role == Role::archive) {
+    std::vector<Server> sentinels;
+    for (const Probe& node : facts.other_nodes) {
+      const std::string& host = node.server.member;
+      if (node.fault != Fault::silent) sentinels.push_back({host, Role::sentinel, {host, kSentinelPort}});
+    }
+    facts.archive.sentinels = client->probe(sentinels);
+    facts.archive.nodes = facts.other_nodes;
+    facts.archive.is_on_member = own != request.operands.end();
+  }
+  if (service.role == Role::node && own != request.operands.end() && facts.units[service.unit].active &&
+      service.config.all({"user", kAppUser}).empty()) {
     facts.own_node = client->probe(std::vector<Server>{{*own, Role::node, {*own, kNodePort}}}).at(0);
   }
   return {};
@@ -170,9 +182,11 @@ Result<> perform_actions(const InitPlan& plan, const InitFacts& facts) {
         : action.kind == Kind::reload  ? "Reloaded"
                                        : "Disabled",
         action.service.unit);
-    if (action.kind != Kind::restart || !rejoins) continue;
+    if (action.kind != Kind::restart || !rejoins || action.service.role == Role::archive) continue;
     const bool is_node = action.service.role == Role::node;
-    const bool node_follows = &action != &plan.actions.back() && plan.actions.back().kind == Kind::restart;
+    const bool node_follows = std::ranges::any_of(plan.actions, [](const UnitAction& one) {
+      return one.kind == Kind::restart && one.service.role == Role::node;
+    });
     const bool is_back = wait_until(is_node ? kWaitForNode : kWaitForSentinel, [&] {
       const auto group = serving_group(plan.services.front());
       return group && (!(is_node || node_follows) || group->value("may_stop_host", false));
@@ -195,7 +209,16 @@ void report_result(const InitPlan& plan, const InitFacts& facts, PasswordSource 
         shows ? ": " + facts.new_password.front() : ".");
   }
   const Service& last = plan.services.back();
-  if (last.role == Role::proxy) {
+  if (last.role == Role::archive) {
+    const std::string days = last.config.has("archive-keep-days") ? last.config.value("archive-keep-days") : "7";
+    say("\nThis host archives {} in {}, and keeps {}.", last.group(), printable(last.config.value("archive-to")),
+        days == "0" ? "everything" : fmt::format("{} day{}", printable(days), days == "1" ? "" : "s"));
+    say("Once the first snapshot is stored, 'holdfast backup list' shows the times that you can restore.");
+    if (last.config.has("archive-rclone-config")) {
+      say("Keep a copy of {} elsewhere, because you need it to restore without this host.", kRcloneConfigFile);
+    }
+    for (const std::string& advice : plan.archive.advice) say("{}", advice);
+  } else if (last.role == Role::proxy) {
     say("\nApplications connect to redis://{}:PASSWORD@127.0.0.1:{}, with the password in {}.", kAppUser,
         last.member_port(), password_files_of(last).app);
   } else {
@@ -211,10 +234,14 @@ Result<int> init_command(const Request& request) {
   const auto installer = Installer::open();
   if (!installer) return std::unexpected(installer.error());
   InitFacts facts;
-  Result<> step = installer->read_host(facts);
+  Result<> step = installer->read_host(request, facts);
   if (step) step = read_tls_files(request, facts);
   if (!step) return std::unexpected(step.error());
   locate_members(request, facts);
+  if (request.command == Command::init_archive) {
+    step = read_archive_host(request, services_to_init(request, facts).back(), facts.archive);
+    if (!step) return std::unexpected(step.error());
+  }
   const auto source = obtain_password(request, facts);
   if (!source) return std::unexpected(source.error());
   find_used_ports(request, facts);
@@ -234,6 +261,9 @@ Result<int> init_command(const Request& request) {
   if (step) step = installer->write_files(*plan, facts);
   if (!step) return std::unexpected(step.error());
   for (const auto& [path, text] : plan->files) say("Wrote {}", path);
+  if (const auto& text = plan->archive.drop_in) {
+    say("{} {}", text->empty() ? "Removed" : "Wrote", drop_in_of(plan->services.back()));
+  }
   step = perform_actions(*plan, facts);
   if (!step) return std::unexpected(step.error());
   report_result(*plan, facts, *source);

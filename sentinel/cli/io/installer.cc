@@ -1,11 +1,13 @@
 #include "sentinel/cli/io/installer.h"
 
+#include <fcntl.h>
 #include <grp.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 
 #include "common/base/assert.h"
 #include "common/base/text.h"
@@ -41,7 +43,8 @@ std::unexpected<Error> file_error(std::string_view verb, const std::string& path
 bool concerns_init(const std::string& path) {
   const std::string_view name = std::string_view(path).substr(path.rfind('/') + 1);
   return name == "6379.conf" || name == "26379.conf" ||
-         (name.starts_with("proxy-") && (name.ends_with(".conf") || name.ends_with("password"))) ||
+         ((name.starts_with("proxy-") || name.starts_with("archive-")) &&
+          (name.ends_with(".conf") || name.ends_with("password"))) ||
          path == kPasswordFile || path == kAppPasswordFile || path == kHttpPasswordFile || path == kCertificateFile ||
          path == kKeyFile || path == kAuthorityFile;
 }
@@ -50,6 +53,52 @@ std::string indented(std::string_view lines) {
   std::string text;
   for (const std::string_view line : split(trim(lines), '\n')) text += "\n  " + printable(line);
   return text;
+}
+
+// Adds the directories that it creates to `created`. It changes no existing one, which may be in use for something else.
+Result<> prepare_archive_directory(const std::string& directory, const Account& account,
+                                   std::vector<std::string>& created) {
+  std::filesystem::path path;
+  for (const std::filesystem::path& part : std::filesystem::path(directory)) {
+    path /= part;
+    const auto make_as_service = [&] {  // Root may have fewer rights on a network file system.
+      const AsAccount as_service(account);
+      return ::access(path.c_str(), F_OK) == 0 ? EEXIST : ::mkdir(path.c_str(), 0750) == 0 ? 0 : errno;
+    };
+    const int code = make_as_service();
+    if (code == EEXIST) continue;
+    if (code != 0) {
+      const mode_t mask = ::umask(0);
+      const int made = ::mkdir(path.c_str(), path == directory ? 0750 : 0755) == 0 ? 0 : errno;
+      ::umask(mask);
+      if (made == EEXIST) continue;
+      if (made != 0) return fail("Cannot create {}: {}.", printable(path.string()), std::strerror(made));
+      if (path == directory) (void)!::lchown(path.c_str(), account.user, account.group);
+    }
+    created.push_back(path);
+  }
+  const AsAccount as_service(account);
+  if (::faccessat(AT_FDCWD, (directory + "/").c_str(), R_OK | W_OK | X_OK, AT_EACCESS) == 0) return {};
+  return fail("The user {0} cannot write to {1}: {2}. Name a new directory, or give that user access to this one.",
+              kServiceUser, printable(directory), std::strerror(errno));
+}
+
+Result<> write_drop_in(const Service& archiver, const std::string& text) {
+  PosixFileSystem fs;
+  const std::string path = drop_in_of(archiver), directory = directory_of(path);
+  if (text.empty()) {
+    (void)fs.remove(path);
+    (void)::rmdir(directory.c_str());
+  } else {
+    if (::mkdir(directory.c_str(), 0755) == 0) (void)::chmod(directory.c_str(), 0755);
+    if (const auto written = atomic_replace(fs, path, text); !written) {
+      return fail("Cannot write {}: {}.", path, printable(written.error().text));
+    }
+    (void)::chmod(path.c_str(), 0644);
+  }
+  const Finished reloaded = run_child({{"systemctl", "daemon-reload"}});
+  if (!reloaded.succeeded) return fail("systemd could not read {}:{}", path, indented(reloaded.output));
+  return {};
 }
 
 }  // namespace
@@ -72,7 +121,7 @@ Result<Installer> Installer::open() {
   return Installer(*account);
 }
 
-Result<> Installer::read_host(InitFacts& facts) const {
+Result<> Installer::read_host(const Request& request, InitFacts& facts) const {
   PosixFileSystem fs;
   facts.units = read_units();
   for (auto& [unit, state] : facts.units) state.outdated = fs.exists(join_path(kOutdatedUnits, unit));
@@ -89,10 +138,11 @@ Result<> Installer::read_host(InitFacts& facts) const {
   for (const std::string& name : *names) {
     const std::string path = join_path(kConfigDirectory, name);
     if (path == kBackupSettingsFile) facts.files[path] = "";  // Only root may read it, and init never replaces it.
-    if (!concerns_init(path)) continue;
+    if (!concerns_init(path) && !(path == kRcloneConfigFile && request.command == Command::init_archive)) continue;
     const auto text = read_whole_file(fs, path);
     if (!text) return file_error("read", path, text.error());
     facts.files[path] = *text;
+    if (path == kRcloneConfigFile) facts.archive.installed_rclone_config = *text;
     if (!name.ends_with("password")) continue;
     const auto passwords = config::read_passwords(fs, path);
     if (!passwords) return fail("{}. Correct or delete that file.", printable(passwords.error().text));
@@ -117,14 +167,21 @@ Result<> Installer::write_files(const InitPlan& plan, const InitFacts& facts) co
     }
     return {};
   };
+  std::vector<std::string> created;
   Result<> outcome = write();
+  if (outcome && !plan.archive.directory.empty()) {
+    outcome = prepare_archive_directory(plan.archive.directory, account_, created);
+  }
   for (const Service& service : plan.services) {
     if (!outcome) break;
     const Finished checked = check_service(service);
     if (!checked.succeeded)
-      outcome = fail("The {} would not start:{}", name_of(service.role), indented(checked.output));
+      outcome = fail("The {} would not {}:{}", noun_of(service.role), service.role == Role::archive ? "work" : "start",
+                     indented(checked.output));
   }
+  if (outcome && plan.archive.drop_in) outcome = write_drop_in(plan.services.back(), *plan.archive.drop_in);
   if (!outcome) {
+    for (; !created.empty(); created.pop_back()) (void)::rmdir(created.back().c_str());
     const AsAccount as_service(account_);
     for (const auto& [path, text] : plan.files) {
       (void)(facts.files.contains(path) ? atomic_replace(fs, path, facts.files.at(path)) : fs.remove(path));

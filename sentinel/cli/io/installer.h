@@ -15,7 +15,7 @@ class Installer {
   static Result<Installer> open();
 
   // Fills in the facts about files and units.
-  Result<> read_host(InitFacts& facts) const;
+  Result<> read_host(const Request& request, InitFacts& facts) const;
   // Writes the plan's files, and checks the services' configuration. If that fails, it puts the former files back.
   Result<> write_files(const InitPlan& plan, const InitFacts& facts) const;
   static Result<> perform(const UnitAction& action);

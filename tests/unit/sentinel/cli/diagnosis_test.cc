@@ -101,6 +101,14 @@ TEST(CliTarget, AnArchiverNamesTheGroupOnlyIfNothingElseDoes) {
               ElementsAre(Field(&Server::address, Endpoint{"z", 7000})));
 }
 
+TEST(CliDiagnosis, FindsAnArchiverThatWasSetUpBeforeTls) {
+  std::vector<ServiceFacts> services = {{configured(Role::archive, "g", "archive-group g\narchive-sentinel a 1")},
+                                        {configured(Role::node, "6379", "group-name g\ngroup-members a b c")}};
+  EXPECT_FALSE(has_problem(diagnose_host(services)));
+  services[1].service.config.set("tls-replication", {"yes"});
+  EXPECT_THAT(diagnosis_text(diagnose_host(services), false), HasSubstr("holdfast-archive@g does not use TLS"));
+}
+
 TEST(CliProbe, TellsAWrongPasswordFromOtherRefusals) {
   const Server server = server_of("db2", Role::sentinel);
   const access::Login login("", "pw");

@@ -17,6 +17,7 @@ using testing::IsEmpty;
 using testing::Not;
 
 constexpr const char* kNodeConf = "/etc/holdfast/6379.conf";
+constexpr const char* kArchiveConf = "/etc/holdfast/archive-shop.conf";
 constexpr const char* kSentinelConf = "/etc/holdfast/26379.conf";
 
 // The host db1, just after the package has been installed. It has the derived passwords, which are slow to compute.
@@ -35,7 +36,10 @@ class CliInit : public testing::Test {
   }
 
   Result<InitPlan> attempt(std::string_view line) const {
-    return plan_init(parse_request(*split_args(line)).value(), facts);
+    const Request request = parse_request(*split_args(line)).value();
+    InitFacts known = facts;
+    known.archive.location = request.location;
+    return plan_init(request, known);
   }
   InitPlan plan(std::string_view line) const { return attempt(line).value(); }
   std::string refusal(std::string_view line) const {
@@ -49,6 +53,7 @@ class CliInit : public testing::Test {
       facts.files[path] = text;
       if (path.ends_with("password")) facts.passwords[path] = {std::string(trim(text))};
     }
+    facts.archive.drop_in = planned.archive.drop_in.value_or(facts.archive.drop_in);
     for (const auto& [kind, service] : planned.actions) {
       const bool runs = kind != UnitAction::Kind::disable;
       facts.units[service.unit] = {runs, runs};
@@ -98,6 +103,63 @@ TEST_F(CliInit, ASecondRunChangesNothingEvenAfterAnEditorHasSavedTheFiles) {
     EXPECT_THAT(plan(line).files, IsEmpty()) << line;
     EXPECT_THAT(actions(plan(line)), IsEmpty()) << line;
   }
+}
+
+TEST_F(CliInit, AnArchiverOnAMemberTakesItsGroupPasswordAndTls) {
+  apply("init member db1 db2 db3 --group shop --tls-cert c --tls-key k --tls-ca a");
+  const InitPlan first = plan("init archive /mnt/b db1 db2 db3 --keep-days 0");
+  EXPECT_THAT(first.concerns, IsEmpty());
+  EXPECT_THAT(actions(first), ElementsAre("start holdfast-archive@shop"));
+  ASSERT_EQ(first.files.size(), 1);
+  for (const char* line :
+       {"archive-to /mnt/b", "archive-keep-days 0", "archive-group shop", "archive-sentinel db3 26379",
+        "masterauth-file /etc/holdfast/password", "tls-replication yes"}) {
+    EXPECT_THAT(first.files.at(kArchiveConf), HasSubstr(fmt::format("\n{}\n", line)));
+  }
+  EXPECT_THAT(first.files.at(kArchiveConf), Not(HasSubstr("tls-port")));
+
+  apply("init archive /mnt/b db1 db2 db3 --keep-days 0");
+  EXPECT_THAT(plan("init archive /mnt/b db3 db2 db1").files, IsEmpty());
+  EXPECT_THAT(actions(plan("init archive /mnt/b db3 db2 db1")), IsEmpty());
+  EXPECT_THAT(plan("init archive /mnt/c db1 db2 db3").concerns,
+              ElementsAre(HasSubstr("The archive is now in /mnt/b.")));
+  facts.archive.mounted = {"/mnt"};
+  EXPECT_THAT(actions(plan("init archive /mnt/b db1 db2 db3")), ElementsAre("restart holdfast-archive@shop"));
+}
+
+TEST_F(CliInit, TheArchiverFollowsChangesOfItsHostsMemberOrProxy) {
+  apply("init member db1 db2 db3 --group shop");
+  apply("init archive /mnt/b db1 db2 db3");
+  EXPECT_THAT(actions(plan("init member db1 db2 db3")), IsEmpty());
+  const InitPlan replaced = plan("init member db1 db2 db4");
+  EXPECT_THAT(actions(replaced), ElementsAre("restart holdfast-sentinel@26379", "restart holdfast-archive@shop"));
+  EXPECT_THAT(replaced.files.at(kArchiveConf), HasSubstr("\narchive-sentinel db4 26379\n"));
+  EXPECT_EQ(replaced.services.size(), 2);
+  EXPECT_THAT(plan("init proxy db1 db2 db4").files.at(kArchiveConf), HasSubstr("db4"));
+  EXPECT_THAT(plan("init member db1 db2 db3 --tls-cert c --tls-key k --tls-ca a").files.at(kArchiveConf),
+              HasSubstr("\ntls-replication yes\n"));
+  const InitPlan retired = plan("init member db2 db3 db4");
+  EXPECT_EQ(actions(retired).back(), "restart holdfast-archive@shop");
+  EXPECT_THAT(retired.warnings, ElementsAre(HasSubstr("holdfast-archive@shop keeps running here")));
+
+  facts.units["holdfast-archive@shop"] = {};
+  EXPECT_THAT(actions(plan("init member db1 db2 db4")), ElementsAre("restart holdfast-sentinel@26379"));
+}
+
+TEST_F(CliInit, TheArchiverOfAnotherGroupHasItsOwnPasswordAndIsLeftAlone) {
+  apply("init member db1 db2 db3");
+  facts.new_password = {"other"};
+  facts.passwords["/etc/holdfast/archive-shop.http-password"] = {"http"};
+  const InitPlan other = plan("init archive /mnt/b c1 c2 c3 --group shop");
+  EXPECT_EQ(other.files.size(), 2);
+  EXPECT_EQ(other.files.at("/etc/holdfast/archive-shop.password"), "other\n");
+  apply("init archive /mnt/b c1 c2 c3 --group shop");
+  EXPECT_THAT(plan("init archive /mnt/b d1 d2 d3 --group shop").concerns,
+              ElementsAre(HasSubstr("no longer have a backup")));
+  facts.new_password = {};
+  EXPECT_FALSE(plan("init member db1 db2 c3").files.contains(kArchiveConf));
+  facts.new_password = {"secret"};
+  EXPECT_THAT(refusal("init archive /mnt/b db1 db2 db3 --group a/b"), Not(IsEmpty()));
 }
 
 TEST_F(CliInit, NewNamesKeepEditsAndRestartOnlyTheSentinel) {
