@@ -1,4 +1,4 @@
-# An image with the Debian packages and redis-cli: docker build -f deploy/package/Dockerfile -t holdfast .
+# An image with the Debian packages, redis-cli and rclone: docker build -f deploy/package/Dockerfile -t holdfast .
 FROM debian:bookworm AS build
 WORKDIR /holdfast
 COPY . .
@@ -10,7 +10,8 @@ COPY --from=build /holdfast/build/guided/packages/*.deb /packages/
 # The user's IDs must never change, because it owns the files on existing volumes.
 RUN groupadd --system --gid 102 holdfast && \
     useradd --system --uid 101 --gid 102 --home-dir /var/lib/holdfast --shell /usr/sbin/nologin holdfast && \
-    apt-get update && apt-get install -y --no-install-recommends /packages/*.deb redis-tools && rm -rf /packages /var/lib/apt/lists/*
+    apt-get update && apt-get install -y --no-install-recommends /packages/*.deb redis-tools rclone ca-certificates && \
+    rm -rf /packages /var/lib/apt/lists/*
 # Any user may run the programs. node.conf listens on all of the container's addresses, and /var/lib/holdfast leads
 # to /data, so that a volume can be mounted at either path. A new image must not change how an existing volume's
 # data is treated, so redis-version stays unset.

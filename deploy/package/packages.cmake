@@ -28,7 +28,7 @@ set(CPACK_DEBIAN_HOLDFAST_PACKAGE_SHLIBDEPS ON)
 # Before OpenSSL 3.0.14, SSL_free_buffers() can free memory that is in use (CVE-2024-4741). Debian 13 and Ubuntu 24.04 call the
 # library libssl3t64, and Ubuntu has backported the fix to 3.0.13.
 set(CPACK_DEBIAN_HOLDFAST_PACKAGE_DEPENDS "adduser, libssl3 (>= 3.0.14) | libssl3t64 (>= 3.0.13-0ubuntu3.2)")
-set(CPACK_DEBIAN_HOLDFAST_PACKAGE_RECOMMENDS redis-tools)
+set(CPACK_DEBIAN_HOLDFAST_PACKAGE_RECOMMENDS "redis-tools, rclone, ca-certificates")
 set(CPACK_DEBIAN_HOLDFAST_PACKAGE_SUGGESTS logrotate)
 set(CPACK_COMPONENT_HOLDFAST_DESCRIPTION "high-availability data store that speaks Redis
 holdfast-node and holdfast-sentinel take the place of redis-server and
