@@ -122,24 +122,58 @@ persistence:
   annotations: {}
   labels: {}
 
+# The continuous backup, which the pod of the Deployment <name>-archive makes.
 backup:
-  # When to save an RDB file of the primary, in cron's format, such as "@hourly". The volume keeps the 24 most recent files,
-  # and the first of each day for 30 days.
-  schedule: ""
-  # A PersistentVolumeClaim for this release's backups alone. You create it, so that it outlives the release.
+  # Where to store it: an rclone remote, such as store:backups/shop, or a path, such as /archive, at which existingClaim is
+  # mounted. Turning this on or off restarts the members, because it gives them a larger repl-backlog-size: 1/32 of their memory
+  # limit, up to 64 MB, which counts toward maxmemory.
+  to: ""
+  # Any second of these days can be restored. With 0, nothing is ever deleted.
+  keepDays: 7
+  # A Secret with rclone's config file, which defines the remote. RCLONE_CONFIG_* variables in extraEnv can do that too.
+  rcloneSecret: ""
+  rcloneSecretKey: rclone.conf
+  # An account for the archiver alone, whose annotations can give it a cloud identity. The remote then needs `env_auth = true`.
+  serviceAccount:
+    create: false
+    # With create, the default is <name>-archive.
+    name: ""
+    annotations: {}
+  # A PersistentVolumeClaim for this release's backups alone. You create it, so that it outlives the release. To use it for both
+  # a path in `to` and a schedule, it must be ReadWriteMany.
   existingClaim: ""
-  timeoutSeconds: 3600
-  # Run a pod, <name>-backups, from which you can copy the files. Turn it off afterwards, because it can keep the volume from
-  # backups on other machines.
-  reader: false
+  # The volume on which files wait until they are stored. It must hold an RDB file of the dataset, and can only grow. The default
+  # is persistence.size at its creation. Without persistence.enabled, it is an emptyDir.
+  spoolSize: ""
+  # Additional lines for archive.conf.
+  config: ""
+  # A restore in this pod needs memory for the whole dataset, so a limit should be at least the node's.
   resources:
     requests: {cpu: 100m, memory: 64Mi}
+  # As for the node and the members.
   extraEnv: []
   extraEnvFrom: []
+  livenessProbe: {}
+  readinessProbe: {}
+  startupProbe: {}
+  extraVolumeMounts: []
   annotations: {}
   labels: {}
   nodeSelector: {}
   tolerations: []
+  affinity: {}
+  priorityClassName: ""
+  extraVolumes: []
+
+  # The following values are deprecated, and a later release will remove them. Their pods also take the resources, variables,
+  # volumes, metadata and placement above.
+  # When a CronJob saves an RDB file of the primary on existingClaim, in cron's format, such as "@hourly". The volume keeps the
+  # 24 most recent files, and the first of each day for 30 days.
+  schedule: ""
+  timeoutSeconds: 3600
+  # Run a pod, <name>-backups, from which you can copy those files. Turn it off afterwards, because it can keep the volume from
+  # backups on other machines.
+  reader: false
 
 node:
   # With a memory limit, maxmemory is 75% of it, or 55% with sites.name.

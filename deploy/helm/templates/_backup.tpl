@@ -20,6 +20,7 @@ volumes:
   {{- include "holdfast.volumes" $ | nindent 2 }}
   - name: backups
     persistentVolumeClaim: {claimName: {{ quote $.Values.backup.existingClaim }}}
+  {{- with $.Values.backup.extraVolumes }}{{ toYaml . | nindent 2 }}{{ end }}
 {{- end }}
 
 {{/* It asks the sentinels for the primary, because a release may have no proxies. */}}

@@ -49,7 +49,7 @@ initContainers:
       - {name: sentinel, containerPort: 26379}
       - {name: sentinel-http, containerPort: 9369}
     {{- /* The node waits for this container's startup probe, which therefore must not depend on the group. */}}
-    {{- include "holdfast.probes" (list .Values.sentinel 9369 "/joinedz" "/livez") | nindent 4 }}
+    {{- include "holdfast.probes" (list .Values.sentinel 9369 "/livez" "/joinedz" "/livez") | nindent 4 }}
     {{- include "holdfast.container" (list . .Values.sentinel true) | nindent 4 }}
       - {name: data, mountPath: /data}
 containers:
@@ -60,7 +60,7 @@ containers:
       - {name: node, containerPort: 6379}
       - {name: node-http, containerPort: 9379}
     # Updates and drains take the next pod once this one is ready.
-    {{- include "holdfast.probes" (list .Values.node 9379 "/joinedz" "/startupz") | nindent 4 }}
+    {{- include "holdfast.probes" (list .Values.node 9379 "/livez" "/joinedz" "/startupz") | nindent 4 }}
     {{- include "holdfast.container" (list . .Values.node true) | nindent 4 }}
       - {name: data, mountPath: /data}
       {{- if $usersSecret }}

@@ -1,9 +1,9 @@
-{{/* What all pods share. Takes the root context and the pods' values. */}}
+{{/* What all pods share. Takes the root context, the pods' values, and optionally their own service account. */}}
 {{- define "holdfast.pod" -}}
 {{- $ := first . -}}
 {{- $values := index . 1 -}}
 automountServiceAccountToken: {{ ($.Values.serviceAccount).automount | default false }}
-{{- with include "holdfast.serviceAccount" $ }}
+{{- with rest (rest .) | first | default (include "holdfast.serviceAccount" $) }}
 serviceAccountName: {{ quote . }}
 {{- end }}
 {{- /* A Service named holdfast would add variables such as HOLDFAST_PORT, which the programs read as options. */}}
@@ -51,13 +51,13 @@ topologySpreadConstraints:
   {{- end }}
 {{- end }}
 
-{{/* Takes the container's values, its HTTP port, and the paths of its readiness and startup probes. */}}
+{{/* Takes the container's values, its HTTP port, and the paths of its liveness, readiness and startup probes. */}}
 {{- define "holdfast.probes" -}}
 {{- $values := first . -}}
 {{- $port := index . 1 -}}
 {{- $defaults := dict
-  "livenessProbe" (dict "httpGet" (dict "path" "/livez" "port" $port) "timeoutSeconds" 5)
-  "readinessProbe" (dict "httpGet" (dict "path" (index . 2) "port" $port) "periodSeconds" 2 "timeoutSeconds" 2)
+  "livenessProbe" (dict "httpGet" (dict "path" (index . 2) "port" $port) "timeoutSeconds" 5)
+  "readinessProbe" (dict "httpGet" (dict "path" (index . 3) "port" $port) "periodSeconds" 2 "timeoutSeconds" 2)
   "startupProbe" (dict "httpGet" (dict "path" (last .) "port" $port) "periodSeconds" 2 "timeoutSeconds" 2 "failureThreshold" 300) -}}
 {{- $probes := dict -}}
 {{- range $kind, $probe := $defaults }}
@@ -126,6 +126,10 @@ volumeMounts:
 {{- define "holdfast.volumes" -}}
 - name: config
   configMap: {name: {{ include "holdfast.name" . }}}
+{{- include "holdfast.secret.volumes" . }}
+{{- end }}
+
+{{- define "holdfast.secret.volumes" -}}
 {{- if .Values.auth.enabled }}
 - name: auth
   secret:

@@ -1,3 +1,4 @@
+{{- /* The CronJob and the reader pod are deprecated in favor of archive.yaml. */}}
 {{- if (.Values.backup).schedule }}
 ---
 apiVersion: batch/v1

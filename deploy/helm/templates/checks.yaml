@@ -107,6 +107,21 @@
 {{- else if and .schedule (gt (len $name) 45) }}
 {{- fail (printf "backup.schedule needs a name of at most 45 characters, because Kubernetes would refuse the CronJob %s-backup." $name) }}
 {{- end }}
+{{- $onVolume := include "holdfast.archive.onVolume" $ }}
+{{- if and .to (not $onVolume) (not (regexMatch "^[^/]*:" .to)) }}
+{{- fail "backup.to must be an rclone remote, such as store:backups/shop, or an absolute path, such as /archive." }}
+{{- else if and $onVolume (not .existingClaim) }}
+{{- fail "backup.to is a directory, so it needs a volume. Create a PersistentVolumeClaim, and name it in backup.existingClaim." }}
+{{- else if and $onVolume (regexMatch "^/((bin|data|dev|etc|lib|proc|sys|tmp|usr|var)(/|$)|$)" (clean .to)) }}
+{{- fail "backup.to is a path that the container needs for itself. Choose another, such as /archive." }}
+{{- else if and .to (not $onVolume) (not (hasPrefix ":" .to)) (not (or .rcloneSecret .extraEnv .extraEnvFrom .extraVolumeMounts)) }}
+{{- fail "backup.to names a remote that nothing defines. Put rclone's config file in a Secret, and name it in backup.rcloneSecret." }}
+{{- else if and (.serviceAccount).annotations (not (.serviceAccount).create) }}
+{{- fail "backup.serviceAccount.annotations has no effect without backup.serviceAccount.create. Set both or neither." }}
+{{- end }}
+{{- with regexFind "(?im)^[ \\t]*(archive-(to|group|sentinel|node)|dir|http-port|http-tls|http-password-file)[ \\t]" (.config | default "") }}
+{{- fail (printf "backup.config must not set %s, because the chart manages that. Remove the line, and see values.yaml for the chart's own values." (trim .)) }}
+{{- end }}
 {{- end }}
 
 {{- if and (.Values.replicaReads).preferSameZone (not (.Values.replicaReads).enabled) }}

@@ -10,7 +10,7 @@ spec:
   # The alerts expect a job whose name starts with "holdfast".
   jobLabel: app.kubernetes.io/name
   podMetricsEndpoints:
-    {{- range list "node-http" "sentinel-http" "proxy-http" }}
+    {{- range list "node-http" "sentinel-http" "proxy-http" (and (.Values.backup).to "archive-http") | compact }}
     - port: {{ . }}
       interval: 15s
       {{- with include "holdfast.httpSecret" $ }}

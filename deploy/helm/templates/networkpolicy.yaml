@@ -14,7 +14,7 @@ spec:
         {{- with .Values.networkPolicy.clients }}{{ toYaml . | nindent 8 }}{{ end }}
     {{- /* A rule without peers would admit everyone. */}}
     {{- with .Values.networkPolicy.monitoring }}
-    - ports: [{port: 9379}, {port: 9369}, {port: 9359}]
+    - ports: [{port: 9379}, {port: 9369}, {port: 9359}{{ if ($.Values.backup).to }}, {port: 9349}{{ end }}]
       from: {{- toYaml . | nindent 8 }}
     {{- end }}
 {{- end }}

@@ -38,7 +38,7 @@ spec:
             - {name: proxy-read, containerPort: 6380}
             {{- end }}
             - {name: proxy-http, containerPort: 9359}
-          {{- include "holdfast.probes" (list .Values.proxy 9359 "/readyz" "/livez") | nindent 10 }}
+          {{- include "holdfast.probes" (list .Values.proxy 9359 "/livez" "/readyz" "/livez") | nindent 10 }}
           # New connections keep arriving until every machine has removed the pod from the Service.
           lifecycle:
             preStop:
