@@ -120,6 +120,15 @@ holdfast_library(node/commands/json DEPENDS common/base common/resp common/comma
                  node/json/path node/collections node/engine node/commands/support)
 holdfast_library(node/commands DEPENDS common/server common/handlers node/engine node/commands/json ${command_families})
 
+holdfast_unit(node_backup)
+holdfast_library(node/archive DEPENDS common/base common/time common/fs common/quorum common/config common/metrics
+                 common/archive node/replication)
+
+holdfast_unit(node_archiver ASIO)
+holdfast_library(node/io/archive ASIO DEPENDS common/base common/time common/fs common/log common/resp common/access
+                 common/process common/config common/metrics common/net common/tls common/http common/archive
+                 common/archive/io node/replication node/archive)
+
 holdfast_unit(node_io ASIO)
 holdfast_library(node/io/background ASIO DEPENDS common/memory common/time common/fs common/log common/process common/net
                  node/types node/keyspace node/eviction node/background node/engine)
@@ -155,7 +164,7 @@ holdfast_library(node/io ASIO DEPENDS common/base common/time common/fs common/l
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-node main.cc)
   target_precompile_headers(holdfast-node REUSE_FROM holdfast_pch_asio)
-  target_link_libraries(holdfast-node PRIVATE node_io)
+  target_link_libraries(holdfast-node PRIVATE node_io node_io_archive)
   if(HOLDFAST_JEMALLOC)
     include(allocator_page.cmake)
     include(allocator_padding.cmake)

@@ -27,6 +27,7 @@
 #include "common/process/title.h"
 #include "common/tls/check.h"
 #include "node/analysis/file_analysis.h"
+#include "node/io/archive/archive_program.h"
 #include "node/io/cluster/cluster_checks.h"
 #include "node/io/node_server.h"
 #include "node/io/process/role_file.h"
@@ -58,6 +59,7 @@ With "-", more directives are read from standard input.
                            truncate it at the first error; --yes skips the prompt
   --check-aof --truncate-to-timestamp SECONDS FILE
                            remove everything written after that Unix time
+  --archive FILE           run as the archiver (see --archive --help)
   --sentinel               run as holdfast-sentinel
 )";
 
@@ -214,12 +216,15 @@ int analyze_file(const std::string& path, FileSystem& fs) {
 
 int main(int argc, char** argv) {
   std::setlocale(LC_COLLATE, "");  // SORT ALPHA orders as the user does
-  const std::vector<std::string> arguments(argv, argv + argc);
+  std::vector<std::string> arguments(argv, argv + argc);
+  const bool archives = arguments.size() > 1 && arguments[1] == "--archive";
+  if (archives) arguments.erase(arguments.begin() + 1);
   auto line = config::parse_command_line(arguments, working_directory());
   if (!line) {
     fmt::print(stderr, "{}\n", line.error().text);
     return config::exit_code_for_mistake();
   }
+  if (archives && line->mode != config::Mode::version) return node::run_archiver(*line, working_directory());
   if (line->sentinel) {
     fmt::print(stderr, "{}\n", process::execute_beside("holdfast-sentinel", argc, argv).text);
     return 1;

@@ -95,6 +95,32 @@ Codec<std::vector<std::string>> host_names_codec() {
   return codec;
 }
 
+Codec<std::vector<Endpoint>> endpoints_codec(std::string example) {
+  using Endpoints = std::vector<Endpoint>;
+  const auto lines = [](const Endpoints& endpoints) {
+    std::vector<Option::Line> all;
+    for (const Endpoint& endpoint : endpoints) all.push_back({{endpoint.host, std::to_string(endpoint.port)}});
+    return all;
+  };
+  return {.parse = [example = std::move(example)](Endpoints& endpoints, const Words& words, size_t) -> Result<> {
+            const auto port = words.size() == 2 ? parse_int64(words[1]) : std::nullopt;
+            if (!port || *port < 1 || *port > UINT16_MAX || words[0].empty()) {
+              return fail("expected a host and a port, such as: {}", example);
+            }
+            endpoints.push_back({words[0], static_cast<uint16_t>(*port)});
+            return {};
+          },
+          .get =
+              [](const Endpoints& endpoints) {
+                std::string text;
+                for (const Endpoint& endpoint : endpoints) {
+                  text += fmt::format("{}{} {}", text.empty() ? "" : " ", endpoint.host, endpoint.port);
+                }
+                return text;
+              },
+          .lines = lines};
+}
+
 Codec<std::vector<int>> oom_values_codec() {
   return {.parse = [](std::vector<int>& value, const Words& words, size_t) -> Result<> {
             if (words.size() != 3) return fail("wrong number of arguments");

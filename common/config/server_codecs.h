@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/endpoint.h"
 #include "common/config/option.h"
 #include "common/config/server_options.h"
 
@@ -12,6 +13,8 @@ namespace holdfast::config {
 
 Codec<std::vector<std::string>> bind_codec();
 Codec<std::vector<std::string>> host_names_codec();  // as in certificates
+// A host and a port on each of several lines. `example` is such a line, for the error message.
+Codec<std::vector<Endpoint>> endpoints_codec(std::string example);
 Codec<std::vector<int>> oom_values_codec();
 Codec<unsigned> shutdown_codec();
 Codec<access::DeclaredUsers> users_codec();

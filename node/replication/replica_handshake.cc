@@ -152,9 +152,12 @@ void ReplicaHandshake::send_options(HandshakeStep& step) {
     expected_.push_back(Expect::ip);
   }
   const bool in_cluster = settings_.judge != nullptr && settings_.judge->needs_node_id();
-  add_command(step.send,
-              {"REPLCONF", "capa", "eof", "capa", "psync2", "capa", in_cluster ? kOpenSlotsWord : kProxyReadsWord,
-               "capa", kModuleTypesWord, "capa", kSettingsWord});
+  std::string_view purpose = in_cluster ? kOpenSlotsWord : kProxyReadsWord;
+  if (settings_.observer) purpose = "observer";
+  std::vector<std::string_view> abilities{"REPLCONF", "capa",           "eof",  "capa",       "psync2", "capa", purpose,
+                                          "capa",     kModuleTypesWord, "capa", kSettingsWord};
+  if (settings_.payload_only) abilities.insert(abilities.end(), {"rdb-only", "1"});
+  resp::Writer(step.send).command(abilities);
   expected_.push_back(Expect::capa);
   // A primary applies the options in order, up to the first that it does not know. Valkey stops at plain-port, and sends
   // its own format. Holdfast reads on and sends Redis's, because in Valkey's format 0.3.0 omits the state of producers.

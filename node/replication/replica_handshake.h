@@ -42,6 +42,8 @@ struct HandshakeSettings {
   bool takeover = false;                  // ask the peer to become the primary first (FAILOVER)
   std::optional<CopyGreeting> greeting;   // in strict mode, if this copy may count
   SourceJudge* judge = nullptr;           // null: tell no identity, and accept any source
+  bool observer = false;                  // This is the archiver, which must not count as a copy of the data.
+  bool payload_only = false;              // The stream after the payload is not wanted.
 };
 
 struct HandshakeStep {

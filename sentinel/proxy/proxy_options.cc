@@ -4,6 +4,7 @@
 
 #include "common/base/member_address.h"
 #include "common/base/text.h"
+#include "common/config/server_codecs.h"
 
 namespace holdfast::sentinel::proxy {
 
@@ -43,32 +44,6 @@ bool applies(const config::Option& option) {
   return tls || std::ranges::find(kServerOptions, name) != std::end(kServerOptions);
 }
 
-config::Codec<std::vector<Endpoint>> sentinels_codec() {
-  using Sentinels = std::vector<Endpoint>;
-  const auto lines = [](const Sentinels& sentinels) {
-    std::vector<config::Option::Line> all;
-    for (const Endpoint& sentinel : sentinels) all.push_back({{sentinel.host, std::to_string(sentinel.port)}});
-    return all;
-  };
-  return {.parse = [](Sentinels& sentinels, const config::Words& words, size_t) -> Result<> {
-            const auto port = words.size() == 2 ? parse_int64(words[1]) : std::nullopt;
-            if (!port || *port < 1 || *port > UINT16_MAX || words[0].empty()) {
-              return fail("expected a host and a port, such as: proxy-sentinel 10.0.0.1 26379");
-            }
-            sentinels.push_back({words[0], static_cast<uint16_t>(*port)});
-            return {};
-          },
-          .get =
-              [](const Sentinels& sentinels) {
-                std::string text;
-                for (const Endpoint& sentinel : sentinels) {
-                  text += fmt::format("{}{} {}", text.empty() ? "" : " ", sentinel.host, sentinel.port);
-                }
-                return text;
-              },
-          .lines = lines};
-}
-
 std::string sentinel_host_warning(const config::Words& words) {
   const std::string_view first = trim(words[0]);
   const std::string_view host = words.size() == 1 ? first.substr(0, first.find(' ')) : first;
@@ -100,9 +75,9 @@ void add_proxy_rows(config::Registry& registry, ProxyOptions& options) {
   registry.retain(applies);
   registry.text("proxy-group", options.group, kFlags, "Name under which the sentinels monitor the primary.");
   registry
-      .custom<std::vector<Endpoint>>("proxy-sentinel", options.sentinels, sentinels_codec(),
-                                     kFlags | config::kMultiArgument,
-                                     "Host and port of a sentinel. Repeat the line for each sentinel.")
+      .custom<std::vector<Endpoint>>(
+          "proxy-sentinel", options.sentinels, config::endpoints_codec("proxy-sentinel 10.0.0.1 26379"),
+          kFlags | config::kMultiArgument, "Host and port of a sentinel. Repeat the line for each sentinel.")
       .caveat(sentinel_host_warning);
   registry.text("sentinel-user", options.sentinel_user, kFlags, "User with which the proxy logs in to the sentinels.");
   registry.text("sentinel-pass", options.sentinel_pass, kFlags | config::kSensitive,
