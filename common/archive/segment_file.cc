@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "common/base/first_error.h"
 #include "common/base/text.h"
 
 namespace holdfast::archive {
@@ -79,7 +80,7 @@ Result<> SegmentWriter::write(std::string_view bytes) {
 Result<SegmentName> SegmentWriter::finish(SegmentName name, std::span<const IndexEntry> index) {
   std::string text = index_heading(name);
   for (const IndexEntry& entry : index) text += fmt::format("{} {}\n", entry.time, entry.offset);
-  const auto written = compress({}, true).and_then([&] {
+  const auto written = first_error(compress({}, true), [&] {
     return write(little_endian(ZSTD_MAGIC_SKIPPABLE_START) + little_endian(text.size() + 4) + text +
                  little_endian(text.size()));
   });
@@ -104,9 +105,9 @@ Result<> read_checked(File& file, uint64_t checksum, const ByteConsumer& consume
 }
 
 Result<std::vector<IndexEntry>> read_index(File& file, const SegmentName& name) {
-  const auto text = read_checked(file, name.checksum, [](std::string_view) { return Result<>(); }).and_then([&] {
-    return read_index_text(file);
-  });
+  const auto checked = read_checked(file, name.checksum, [](std::string_view) { return Result<>(); });
+  if (!checked) return std::unexpected(checked.error());
+  const auto text = read_index_text(file);
   if (!text) return std::unexpected(text.error());
   const std::string heading = index_heading(name);
   if (!text->starts_with(heading)) return fail("it was written under another name");

@@ -25,7 +25,7 @@ bool applies_to_archiver(const config::Option& option) {
                                          "syslog-ident",
                                          "syslog-facility"};
   const std::string& name = option.name();
-  if (!name.starts_with("tls-")) return std::ranges::contains(kNames, name);
+  if (!name.starts_with("tls-")) return std::ranges::count(kNames, name) > 0;
   return name != "tls-port" && name != "tls-cluster" && name != "tls-proxy-names" && !option.has(config::kNoEffect);
 }
 

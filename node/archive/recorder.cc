@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/first_error.h"
+
 namespace holdfast::node {
 
 namespace {
@@ -58,7 +60,8 @@ Result<> Recorder::feed(std::string_view bytes, Second now) {
 Result<> Recorder::append(std::string_view bytes, size_t incomplete) {
   if (incomplete < bytes.size()) {
     const size_t whole = bytes.size() - incomplete;
-    auto added = spool_.add_to_segment(held_).and_then([&] { return spool_.add_to_segment(bytes.substr(0, whole)); });
+    auto added =
+        first_error(spool_.add_to_segment(held_), [&] { return spool_.add_to_segment(bytes.substr(0, whole)); });
     if (!added) return added;
     held_.clear();
     bytes.remove_prefix(whole);
@@ -72,14 +75,14 @@ Result<> Recorder::append(std::string_view bytes, size_t incomplete) {
   held_ += bytes;
   if (held_.size() <= limits_.held_bytes) return {};
   open_->within_transaction = true;
-  return spool_.add_to_segment(held_).transform([&] { held_.clear(); });
+  return spool_.add_to_segment(std::exchange(held_, {}));
 }
 
 Result<> Recorder::tick(Second now) {
   if (!open_) return {};
   // The process may also have been paused. The segment must not claim the time that it has missed.
   if (now < open_->name.end - kClockTolerance || now > open_->name.end + archive::kLongestAbsence) {
-    return disconnect(open_->name.end).and_then([]() -> Result<> { return fail("The system's clock has jumped"); });
+    return first_error(disconnect(open_->name.end), []() -> Result<> { return fail("The system's clock has jumped"); });
   }
   if (now <= open_->name.end) return {};
   advance(now);
@@ -115,9 +118,9 @@ Result<> Recorder::complete_segment() {
   recording_.segments = name.number;
   recording_.position = {name.branch, name.to};
   recording_.end = name.end;
-  return spool_.complete_segment(name, open_->index, recording_).transform([&] {
-    open_ = OpenSegment{{name.number + 1, name.end, name.end, name.branch, name.to, name.to}};
-  });
+  auto completed = spool_.complete_segment(name, open_->index, recording_);
+  open_ = OpenSegment{{name.number + 1, name.end, name.end, name.branch, name.to, name.to}};
+  return completed;
 }
 
 Result<> Recorder::unless_failed(Result<> result) {

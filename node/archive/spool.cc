@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/first_error.h"
+
 namespace holdfast::node {
 
 namespace {
@@ -22,9 +24,9 @@ Spool::Spool(FileSystem& fs, std::string directory, OnFile on_file)
       base_{join_path(directory_, "base.tmp")} {}
 
 Result<> Spool::open() {
-  auto lock = fs_.make_directory(directory_)
-                  .and_then([&] { return fs_.sync_directory(directory_of(directory_)); })
-                  .and_then([&] { return fs_.open(join_path(directory_, "lock"), FileSystem::Mode::append); });
+  auto made = first_error(fs_.make_directory(directory_), [&] { return fs_.sync_directory(directory_of(directory_)); });
+  if (!made) return made;
+  auto lock = fs_.open(join_path(directory_, "lock"), FileSystem::Mode::append);
   if (!lock) return std::unexpected(lock.error());
   lock_ = *std::move(lock);
   if (!lock_->lock()) return fail("Another archiver is using {}. Give each one its own dir", directory_);
@@ -46,9 +48,9 @@ Result<> Spool::report_waiting_files() {
     if (!names) return std::unexpected(names.error());
     for (const std::string& name : *names) {
       const std::string path = join_path(directory, name);
-      const auto size = fs_.open(join_path(directory_, path), FileSystem::Mode::read).and_then([](auto file) {
-        return file->size();
-      });
+      const auto file = fs_.open(join_path(directory_, path), FileSystem::Mode::read);
+      if (!file) return std::unexpected(file.error());
+      const auto size = (*file)->size();
       if (!size) return std::unexpected(size.error());
       files.push_back({path, *size});
     }
@@ -64,7 +66,7 @@ Result<> Spool::report_waiting_files() {
         continue;
       }
       const std::string path = join_path(directory_, segment.file.path);
-      auto removed = fs_.remove(path).and_then([&] { return fs_.sync_directory(directory_of(path)); });
+      auto removed = first_error(fs_.remove(path), [&] { return fs_.sync_directory(directory_of(path)); });
       if (!removed) return removed;
     }
   }
@@ -81,7 +83,8 @@ Result<> Spool::add_to_segment(std::string_view bytes) {
 
 Result<> Spool::complete_segment(const archive::SegmentName& name, std::span<const archive::IndexEntry> index,
                                  const Recording& after) {
-  const auto named = add_to_segment({}).and_then([&] { return segment_writer_->finish(name, index); });
+  if (auto opened = add_to_segment({}); !opened) return opened;
+  const auto named = segment_writer_->finish(name, index);
   segment_writer_.reset();
   if (!named) return std::unexpected(named.error());
   const auto file = complete(segment_, after.period, archive::text_of(*named));
@@ -128,25 +131,26 @@ void Spool::discard_base() {
 }
 
 Result<> Spool::create(Unfinished& unfinished) {
-  return fs_.open(unfinished.path, FileSystem::Mode::create).transform([&](auto file) {
-    unfinished.file = std::move(file);
-  });
+  auto file = fs_.open(unfinished.path, FileSystem::Mode::create);
+  if (!file) return std::unexpected(file.error());
+  unfinished.file = *std::move(file);
+  return {};
 }
 
 Result<archive::StoredFile> Spool::complete(Unfinished& unfinished, const archive::PeriodName& period,
                                             const std::string& name) {
   const std::string path = join_path(archive::text_of(period), name), target = join_path(directory_, path);
   const bool first = !fs_.exists(directory_of(target));
-  const auto size = unfinished.file->sync()
-                        .and_then([&] { return fs_.make_directory(directory_of(target)); })
-                        .and_then([&] { return first ? fs_.sync_directory(directory_) : Result<>(); })
-                        .and_then([&] { return fs_.rename(unfinished.path, target); })
-                        .and_then([&] { return fs_.sync_directory(directory_of(target)); })
-                        .and_then([&] { return unfinished.file->size(); });
+  const auto size = unfinished.file->size();
+  if (!size) return std::unexpected(size.error());
+  const auto stored = first_error(
+      unfinished.file->sync(), [&] { return fs_.make_directory(directory_of(target)); },
+      [&] { return first ? fs_.sync_directory(directory_) : Result<>(); },
+      [&] { return fs_.rename(unfinished.path, target); }, [&] { return fs_.sync_directory(directory_of(target)); });
   unfinished.file.reset();
-  if (size) return archive::StoredFile{path, *size};
+  if (stored) return archive::StoredFile{path, *size};
   (void)fs_.remove(target);
-  return std::unexpected(size.error());
+  return std::unexpected(stored.error());
 }
 
 void Spool::discard(Unfinished& unfinished) {

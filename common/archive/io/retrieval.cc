@@ -7,6 +7,7 @@
 
 #include "common/archive/aof_translator.h"
 #include "common/archive/segment_file.h"
+#include "common/base/first_error.h"
 #include "common/fs/file_system.h"
 
 namespace holdfast::archive {
@@ -100,7 +101,7 @@ class AofAssembly {
     if (!damaged || !damaged->empty()) return damaged;
     const std::string manifest =
         fmt::format("file {} seq 1 type b\nfile {} seq 1 type i\n", kBaseFile, kIncrementalFile);
-    const auto written = create("appendonly.aof.manifest").and_then([&] { return output_->append(manifest); });
+    const auto written = first_error(create("appendonly.aof.manifest"), [&] { return output_->append(manifest); });
     if (!written) return std::unexpected(written.error());
     return damaged;
   }
@@ -122,11 +123,11 @@ class AofAssembly {
     const auto copy = [&](std::string_view bytes) {
       if (copied == 0) translator_ = AofTranslator(stream_database(bytes));
       copied += bytes.size();
-      return walk_.outside(output_->append(bytes)).and_then([&] { return walk_.report(copied); });
+      return first_error(walk_.outside(output_->append(bytes)), [&] { return walk_.report(copied); });
     };
-    return create(kBaseFile).and_then([&] { return read_checked(file, plan_.base.name.checksum, copy); }).and_then([&] {
-      return create(kIncrementalFile);
-    });
+    return first_error(
+        create(kBaseFile), [&] { return read_checked(file, plan_.base.name.checksum, copy); },
+        [&] { return create(kIncrementalFile); });
   }
 
   Result<> replay(const RestorePlan::Piece& piece, File& file) {
@@ -138,7 +139,8 @@ class AofAssembly {
     std::string commands;
     auto read = read_stream(file, name, std::exchange(offset_, end), end, [&](std::string_view bytes) {
       commands.clear();
-      return translator_.translate(bytes, commands).and_then([&] { return walk_.outside(output_->append(commands)); });
+      return first_error(translator_.translate(bytes, commands),
+                         [&] { return walk_.outside(output_->append(commands)); });
     });
     if (!read || !last) return read;
     if (!translator_.between_commands()) return fail("it ends within a command");
@@ -213,9 +215,8 @@ Result<std::vector<DamagedFile>> verify(Store& store, Catalog& catalog, const st
     for (const Segment& segment : period.segments) {
       files.push_back(segment.file);
       checks.emplace_back([&name = segment.name](File& file) {
-        return read_index(file, name).and_then([&](const auto&) {
-          return read_stream(file, name, name.from, name.to, [](std::string_view) { return Result<>(); });
-        });
+        if (const auto index = read_index(file, name); !index) return Result<>(std::unexpect, index.error());
+        return read_stream(file, name, name.from, name.to, [](std::string_view) { return Result<>(); });
       });
     }
   }

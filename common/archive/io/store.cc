@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "common/archive/io/rclone.h"
+#include "common/base/first_error.h"
 #include "common/base/text.h"
 #include "common/fs/file_system.h"
 
@@ -56,10 +57,10 @@ class DirectoryStore final : public Store {
       std::error_code error;
       const bool created = std::filesystem::create_directories(directory_of(target), error);
       if (error) return fail_errno(error.value(), "Cannot create " + directory_of(target));
-      auto stored = copy(join_path(directory, path), temporary)
-                        .and_then([&] { return fs_.rename(temporary, target); })
-                        .and_then([&] { return fs_.sync_directory(directory_of(target)); })
-                        .and_then([&] { return created ? fs_.sync_directory(root_) : Result<>(); });
+      auto stored = first_error(
+          copy(join_path(directory, path), temporary), [&] { return fs_.rename(temporary, target); },
+          [&] { return fs_.sync_directory(directory_of(target)); },
+          [&] { return created ? fs_.sync_directory(root_) : Result<>(); });
       if (!stored) {
         (void)fs_.remove(temporary);
         return stored;
@@ -122,8 +123,10 @@ class RcloneStore final : public Store {
   }
 
   Result<std::string> fetch(std::span<const std::string> paths, const std::string& scratch) override {
-    return run_on(paths, {"copy", "--transfers=16", "--checkers=16", "--", settings_.location, local(scratch)})
-        .transform([&] { return scratch; });
+    const auto copied =
+        run_on(paths, {"copy", "--transfers=16", "--checkers=16", "--", settings_.location, local(scratch)});
+    if (!copied) return std::unexpected(copied.error());
+    return scratch;
   }
 
   Result<> upload(const std::string& directory, std::span<const std::string> paths) override {
@@ -151,7 +154,8 @@ class RcloneStore final : public Store {
     std::string input;
     for (const std::string& path : paths) input += path + '\n';
     arguments.insert(arguments.begin() + 1, {"--files-from-raw=-", "--no-traverse"});
-    return run_rclone(settings_, arguments, input).transform([](const std::string&) {});
+    if (const auto output = run_rclone(settings_, arguments, input); !output) return std::unexpected(output.error());
+    return {};
   }
 
   const StoreSettings settings_;

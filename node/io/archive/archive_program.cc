@@ -9,6 +9,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "common/base/first_error.h"
 #include "common/base/random.h"
 #include "common/base/version.h"
 #include "common/config/exit_code.h"
@@ -47,8 +48,9 @@ Result<> try_upload(const ArchiveOptions& options, FileSystem& fs) {
   }
   const std::vector<std::string> paths{fmt::format("trial-{:016x}", system_random())};
   const auto store = archive::open_store({options.to, options.rclone_config, Seconds(20)});
-  auto uploaded = atomic_replace(fs, join_path(directory, paths[0]), "Holdfast was checking that it can write here.\n")
-                      .and_then([&] { return store->upload(directory, paths); });
+  auto uploaded =
+      first_error(atomic_replace(fs, join_path(directory, paths[0]), "Holdfast was checking that it can write here.\n"),
+                  [&] { return store->upload(directory, paths); });
   if (uploaded) (void)store->remove(paths);  // A bucket may forbid deleting.
   std::filesystem::remove_all(directory, error);
   if (!uploaded) return fail("A trial upload to {} has failed: {}", options.to, uploaded.error().text);

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "common/base/first_error.h"
 #include "common/base/random.h"
 #include "common/base/text.h"
 #include "common/log/log.h"
@@ -64,7 +65,9 @@ Result<> Archiver::start() {
   auto http = http::Server::start(std::move(settings));
   if (!http) return fail("Failed listening on the HTTP port {}: {}", options_.http_port, http.error().text);
   http_ = *std::move(http);
-  return spool_.open().and_then([&] { return uploader_.start(spool_.recording()); }).transform([&] { tick(); });
+  auto started = first_error(spool_.open(), [&] { return uploader_.start(spool_.recording()); });
+  if (started) tick();
+  return started;
 }
 
 void Archiver::stop() {
@@ -138,7 +141,6 @@ std::unique_ptr<SourceLink> Archiver::connect(const Endpoint& node, HandshakeSet
   handlers.full_sync_begins = [this] {
     full_sync_began_ = second();
     ++full_syncs_;
-    return Result<>();
   };
   handlers.payload = [this](std::string_view bytes) { return spool_.add_to_base(bytes); };
   return std::make_unique<SourceLink>(io_, clock_, node, options_.tls.replication ? &encryption_ : nullptr, settings,
@@ -156,11 +158,11 @@ void Archiver::follow(const SourceChooser::Choice& choice) {
     const archive::PeriodName period{options_.group, full_sync_began_,
                                      group ? group->str().substr(0, 16) : owner_without_id_,
                                      fmt::format("{:08x}", static_cast<uint32_t>(system_random()))};
-    return recorder_.begin_period(period, at, second()).transform([&] {
-      chooser_.full_sync_ended(true, clock_.now());
-      last_warning_.clear();
-      log::notice("Following {} after a full sync, in the new period {}.", address_of(*stream_link_), period.id);
-    });
+    if (auto begun = recorder_.begin_period(period, at, second()); !begun) return begun;
+    chooser_.full_sync_ended(true, clock_.now());
+    last_warning_.clear();
+    log::notice("Following {} after a full sync, in the new period {}.", address_of(*stream_link_), period.id);
+    return Result<>();
   };
   HandshakeSettings settings;
   settings.resume = choice.resume;
@@ -219,7 +221,8 @@ void Archiver::warn_once(std::string text) {
 void Archiver::publish_metrics(const Uploader::Status& uploads) {
   metrics::MetricSet set;
   set.gauge("holdfast_archive_newest_timestamp_seconds",
-            "The newest second that the store has; 0 before the first upload.", static_cast<double>(uploads.newest));
+            "The newest second that the store has; 0 before the first upload.", static_cast<double>(uploads.newest),
+            {{"master_name", options_.group}});
   set.gauge("holdfast_archive_spool_bytes", "Size of the files that wait for their upload.",
             static_cast<double>(uploads.waiting_bytes));
   set.gauge("holdfast_archive_following", "Whether the archiver receives the replication stream.",

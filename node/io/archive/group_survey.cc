@@ -111,7 +111,7 @@ void GroupSurvey::adopt_newest_view() {
   }
   for (auto entry = peers_.begin(); entry != peers_.end();) {
     const Key& key = entry->first;
-    const auto lists = [&](const auto& view) { return std::ranges::contains(view.second.nodes, key.second); };
+    const auto lists = [&](const auto& view) { return std::ranges::count(view.second.nodes, key.second) > 0; };
     const bool gone = key.first == Kind::node && std::ranges::none_of(views_, lists);
     if (gone) drop(key, entry->second, "");
     entry = gone ? peers_.erase(entry) : std::next(entry);

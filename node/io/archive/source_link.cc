@@ -94,7 +94,9 @@ Result<> SourceLink::take_handshake(std::string_view& bytes) {
       return {};
     case HandshakeStep::Verdict::full_resync:
       position_ = step.position;
-      return handlers_.full_sync_begins().transform([&] { phase_ = Phase::payload; });
+      phase_ = Phase::payload;
+      handlers_.full_sync_begins();
+      return {};
     case HandshakeStep::Verdict::resumed:
       position_.id = step.new_id.value_or(position_.id);
       phase_ = Phase::stream;

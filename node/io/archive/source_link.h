@@ -20,7 +20,7 @@ class SourceLink final : private net::StreamEvents {
   // An error from a handler ends the link. No handler may destroy it.
   struct Handlers {
     std::function<Result<>(const HistoryPosition& at)> resumed{};
-    std::function<Result<>()> full_sync_begins{};
+    std::function<void()> full_sync_begins{};
     std::function<Result<>(std::string_view bytes)> payload{};
     std::function<Result<>(const HistoryPosition& at)> payload_ends{};
     std::function<Result<>(std::string_view bytes)> stream{};

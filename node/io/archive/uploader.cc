@@ -141,9 +141,9 @@ Result<> Uploader::maintain(archive::Store& store) {
   const archive::Second oldest_kept = to_unix_ms(clock_.wall_now()) / 1000 - settings_.keep_days * 86'400;
   const auto expired = expired_files(catalog, {period.owner, settings_.owner}, oldest_kept);
   if (expired.empty()) return {};
-  return store.remove(expired).transform([&] {
-    log::notice("Deleted {} files that no second since {} needs.", expired.size(), archive::time_text(oldest_kept));
-  });
+  if (auto removed = store.remove(expired); !removed) return removed;
+  log::notice("Deleted {} files that no second since {} needs.", expired.size(), archive::time_text(oldest_kept));
+  return {};
 }
 
 }  // namespace holdfast::node
