@@ -28,6 +28,9 @@ foreach(folder ${test_folders})
   if(name MATCHES "^(node_options|sentinel_options|node_commands)$")  # they read samples and transcripts
     target_compile_definitions(test_${name} PRIVATE "HOLDFAST_SOURCE_DIR=\"${CMAKE_SOURCE_DIR}\"")
   endif()
+  if(name STREQUAL "common_archive")
+    target_link_libraries(test_${name} PRIVATE common_archive_io)
+  endif()
   if(name STREQUAL "common_server")
     target_link_libraries(test_${name} PRIVATE common_handlers)  # the test server executes the connection commands
   endif()
@@ -74,7 +77,8 @@ endfunction()
 
 test_set(unit_tests unit ${unit_tests} test_fuzz_replay)
 test_set(simulators simulator test_simulation test_replication_simulation test_cluster_simulation test_strict_simulation
-         test_group_simulation test_proxy_simulation test_sites_simulation test_site_groups_simulation)
+         test_group_simulation test_proxy_simulation test_sites_simulation test_site_groups_simulation
+         test_archive_simulation)
 list(REMOVE_ITEM unit_tests test_tests_bench)
 test_set(asan_tests asan ${unit_tests})
 # Threads meet in these directories. A snapshot's thread also reads the values of node/types and node/collections.

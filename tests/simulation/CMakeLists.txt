@@ -50,6 +50,7 @@ simulator(group_simulation group simulated_nodes)
 simulator(cluster_simulation cluster node_cluster_role tests_support)
 simulator(proxy_simulation proxy node_proxy sentinel_proxy_core)
 simulator(sites_simulation sites simulated_sites)
+simulator(archive_simulation archive node_archive tests_support)
 simulator(site_groups_simulation site_groups simulated_sites simulated_nodes node_proxy sentinel_proxy_core)
 
 # The kit's own tests are too small for a binary of their own.

@@ -60,6 +60,7 @@ JOBS = [
     simulator("proxy-simulator", "test_proxy_simulation", 2000),
     simulator("sites-simulator", "test_sites_simulation", 2000),
     simulator("site-groups-simulator", "test_site_groups_simulation", 2000),
+    simulator("archive-simulator", "test_archive_simulation", 2000),
 
     *(Job("fuzzers", f"fuzz-{corpus.name}", 3, f"deploy/install-packages build clang; build fuzz fuzz_{corpus.name}",
           f"tests/fuzz/run {corpus.name} 180 -seed=$SEED") for corpus in sorted(CORPUS.iterdir())),
