@@ -60,9 +60,9 @@ add_custom_command(OUTPUT ${cli_samples}
                    DEPENDS cli/embed.cmake ${recommended}/node.conf ${recommended}/sentinel.conf ${recommended}/proxy.conf
                            ${recommended}/archive.conf)
 holdfast_library(sentinel/cli GENERATED ${cli_samples} DEPENDS common/base common/time common/fs common/resp common/access common/config
-                 common/page sentinel/metrics sentinel/status LIBRARIES OpenSSL::Crypto)
+                 common/page common/archive sentinel/metrics sentinel/status LIBRARIES OpenSSL::Crypto)
 holdfast_library(sentinel/cli/io ASIO DEPENDS common/base common/time common/fs common/log common/config common/net
-                 common/tls sentinel/status sentinel/io sentinel/cli)
+                 common/tls common/resp common/page common/archive common/archive/io sentinel/status sentinel/io sentinel/cli)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-sentinel main.cc)

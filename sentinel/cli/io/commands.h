@@ -16,5 +16,8 @@ Result<int> switchover_command(const Request& request);
 Result<int> recover_command(const Request& request);
 Result<int> doctor_command(const Request& request);
 Result<int> memory_command(const Request& request);
+Result<int> backup_list_command(const Request& request);
+Result<int> backup_verify_command(const Request& request);
+Result<int> backup_restore_command(const Request& request);
 
 }  // namespace holdfast::sentinel::cli

@@ -83,6 +83,14 @@ bool wait_until(Seconds limit, const std::function<bool()>& done) {
   return true;
 }
 
+Target with_environment_password(Target target) {
+  if (const char* password = std::getenv("REDISCLI_AUTH"); password != nullptr) {
+    if (target.for_sentinels.empty()) target.for_sentinels.password = password;
+    if (target.for_nodes.empty()) target.for_nodes.password = password;
+  }
+  return target;
+}
+
 Result<GroupClient> GroupClient::open(Target target, const access::Passwords& passwords) {
   GroupClient client;
   for (const auto& [login, credentials] :
@@ -114,11 +122,7 @@ Result<GroupClient> GroupClient::open(const Request& request) {
                 printable(request.config));
   }
   if (target->sentinels.empty()) target->sentinels = {{"", Role::sentinel, {"127.0.0.1", kSentinelPort}}};
-  if (const char* password = std::getenv("REDISCLI_AUTH"); password != nullptr) {
-    if (target->for_sentinels.empty()) target->for_sentinels.password = password;
-    if (target->for_nodes.empty()) target->for_nodes.password = password;
-  }
-  return open(*std::move(target));
+  return open(with_environment_password(*std::move(target)));
 }
 
 std::vector<Probe> GroupClient::ask(std::span<const Server> servers, const Commands& commands,

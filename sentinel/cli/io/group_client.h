@@ -21,6 +21,9 @@ boost::asio::io_context& event_loop();
 // Calls `done` five times a second until it returns true. Returns false once `limit` has passed; 0 means no limit.
 bool wait_until(Seconds limit, const std::function<bool()>& done);
 
+// Returns the target with REDISCLI_AUTH in place of each password that it does not have.
+Target with_environment_password(Target target);
+
 struct GroupView {
   Server source;
   std::optional<Json> status;  // nothing if the sentinel is too old to report it

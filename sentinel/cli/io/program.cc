@@ -41,9 +41,11 @@ Result<int> dispatch(const Request& request) try {
     case Command::memory:
       return memory_command(request);
     case Command::backup_list:
+      return backup_list_command(request);
     case Command::backup_verify:
+      return backup_verify_command(request);
     case Command::backup_restore:
-      return fail("This build cannot read archives yet.");
+      return backup_restore_command(request);
   }
   return 0;
 } catch (const Json::exception& error) {

@@ -6,6 +6,7 @@
 #include <csignal>
 #include <cstdio>
 #include <optional>
+#include <utility>
 
 #include "common/base/text.h"
 
@@ -32,6 +33,25 @@ void write_output(std::string_view text) {
 void complain(std::string_view lines) {
   (void)std::fwrite(lines.data(), 1, lines.size(), stderr);
   (void)std::fputc('\n', stderr);
+}
+
+ProgressLine::ProgressLine() : on_terminal_(::isatty(STDERR_FILENO) != 0), last_shown_(SystemClock().now()) {}
+
+void ProgressLine::show(std::string_view line) {
+  const Instant now = SystemClock().now();
+  if (now - last_shown_ < (on_terminal_ ? Millis(visible_ ? 100 : 0) : Millis(5000))) return;
+  last_shown_ = now;
+  visible_ = on_terminal_;
+  on_terminal_ ? (void)std::fputs(fmt::format("\r{}\x1b[K", line).c_str(), stderr) : complain(line);
+}
+
+void ProgressLine::clear() {
+  if (std::exchange(visible_, false)) (void)std::fputs("\r\x1b[K", stderr);
+}
+
+void ProgressLine::note(std::string_view lines) {
+  clear();
+  complain(lines);
 }
 
 bool can_ask() { return ::isatty(STDIN_FILENO) != 0; }

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "common/base/result.h"
+#include "common/time/clock.h"
 
 namespace holdfast::sentinel::cli {
 
@@ -17,6 +18,24 @@ template <class... Args>
 void say(fmt::format_string<Args...> format, Args&&... args) {
   write_output(fmt::format(format, std::forward<Args>(args)...) + "\n");
 }
+
+// Shows how far long work is, on standard error. A terminal gets one line that changes, and a log gets a line every 5 s.
+class ProgressLine {
+ public:
+  ProgressLine();
+  ProgressLine(const ProgressLine&) = delete;
+  ProgressLine& operator=(const ProgressLine&) = delete;
+  ~ProgressLine() { clear(); }
+
+  void show(std::string_view line);
+  void clear();
+  void note(std::string_view lines);  // They stay.
+
+ private:
+  const bool on_terminal_;
+  bool visible_ = false;
+  Instant last_shown_;
+};
 
 bool can_ask();
 // Succeeds if `--yes` was given, or if the user agrees. Call it before anything has been changed.

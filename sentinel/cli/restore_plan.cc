@@ -1,0 +1,156 @@
+#include "sentinel/cli/restore_plan.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "common/base/text.h"
+#include "common/page/words.h"
+#include "sentinel/status/terminal_text.h"
+
+namespace holdfast::sentinel::cli {
+
+namespace {
+
+// The target runs a batch of this size in a millisecond or two, during which its other clients wait.
+constexpr uint64_t kRestoreBatchBytes = uint64_t{256} * 1024;
+constexpr size_t kPreviewedNames = 3, kLongestName = 80;
+constexpr size_t kPayloadFooter = 10;  // the version and the checksum
+
+struct FateWords {
+  KeyFate fate;
+  std::string_view planned, done;
+};
+
+constexpr FateWords kFateWords[] = {
+    {KeyFate::create, "Create {}", "Created {}"},
+    {KeyFate::replace, "Replace {}", "Replaced {}"},
+    {KeyFate::put_beside, "Add {} with the suffix", "Added {} with the suffix"},
+    {KeyFate::already_there, "Leave {} with the archived value", "Left {} with the archived value"},
+    {KeyFate::keep, "Keep {} that the target has", "Kept {} that the target has"},
+    {KeyFate::suffix_is_taken, "Skip {} whose name with the suffix is taken",
+     "Skipped {} whose name with the suffix is taken"},
+};
+
+std::string counted(uint64_t count, std::string_view thing) {
+  if (count != 1 && thing.ends_with("ry")) return fmt::format("{} {}ies", count, thing.substr(0, thing.size() - 1));
+  return page::count_words(count, thing);
+}
+
+}  // namespace
+
+KeyFate fate_of(OnConflict conflict, LiveValue live, LiveValue beside) {
+  if (live == LiveValue::absent) return KeyFate::create;
+  if (conflict == OnConflict::keep) return KeyFate::keep;
+  if (conflict == OnConflict::replace) return KeyFate::replace;
+  if (live == LiveValue::same || beside == LiveValue::same) return KeyFate::already_there;
+  return beside == LiveValue::absent ? KeyFate::put_beside : KeyFate::suffix_is_taken;
+}
+
+bool is_written(KeyFate fate) {
+  return fate == KeyFate::create || fate == KeyFate::replace || fate == KeyFate::put_beside;
+}
+
+void RestoreTally::add(KeyFate fate, int database, std::string_view key) {
+  Row& row = rows_[static_cast<size_t>(fate)];
+  if (++row.count > kMostNames) return;
+  const std::string name = key.empty() ? "\"\"" : shortened(printable(key.substr(0, 8 * kLongestName)), kLongestName);
+  row.names.push_back(database == 0 ? name : fmt::format("{} (database {})", name, database));
+}
+
+uint64_t RestoreTally::total() const {
+  uint64_t total = 0;
+  for (const Row& row : rows_) total += row.count;
+  return total;
+}
+
+std::string RestoreTally::preview_text(std::string_view thing) const {
+  std::string text;
+  for (const FateWords& words : kFateWords) {
+    const Row& row = rows_[static_cast<size_t>(words.fate)];
+    if (row.count == 0) continue;
+    const auto shown = std::span(row.names).first(std::min(row.names.size(), kPreviewedNames));
+    text += fmt::format("  {}: {}{}\n", fmt::format(fmt::runtime(words.planned), counted(row.count, thing)),
+                        fmt::join(shown, ", "), shown.size() < row.count ? ", ..." : "");
+  }
+  return text;
+}
+
+std::string RestoreTally::result_text(std::string_view thing) const {
+  std::string text;
+  for (const FateWords& words : kFateWords) {
+    const Row& row = rows_[static_cast<size_t>(words.fate)];
+    if (row.count == 0) continue;
+    text += fmt::format(fmt::runtime(words.done), counted(row.count, thing));
+    if (words.fate != KeyFate::keep && words.fate != KeyFate::suffix_is_taken) {
+      text += ".\n";
+      continue;
+    }
+    text += fmt::format(":\n  {}\n", fmt::join(row.names, "\n  "));
+    if (row.count > row.names.size()) text += fmt::format("  and {} more\n", row.count - row.names.size());
+  }
+  return text;
+}
+
+size_t restore_batch_length(std::span<const uint64_t> sizes) {
+  size_t length = 0;
+  for (uint64_t bytes = 0; length < sizes.size(); ++length) {
+    bytes += sizes[length];
+    if (length > 0 && bytes > kRestoreBatchBytes) break;
+  }
+  return length;
+}
+
+bool is_same_payload(std::string_view one, std::string_view other) {
+  return one.size() == other.size() && one.size() > kPayloadFooter &&
+         other.starts_with(one.substr(0, one.size() - kPayloadFooter));
+}
+
+bool is_passing_refusal(std::string_view error) {
+  constexpr std::string_view kCodes[] = {"READONLY", "LOADING",   "MASTERDOWN", "NOREPLICAS",
+                                         "TRYAGAIN", "UNBLOCKED", "BUSY",       "CLUSTERDOWN"};
+  return std::ranges::count(kCodes, error.substr(0, error.find(' '))) > 0;
+}
+
+std::string_view remedy_for_refusal(std::string_view error) {
+  if (error.starts_with("OOM")) return "Raise the target's maxmemory, or restore fewer keys with --keys.";
+  if (error.starts_with("MOVED") || error.starts_with("ASK")) {
+    return "Another shard of the cluster has this key. Use --into with that shard's primary, and choose its keys with --keys.";
+  }
+  if (error.starts_with("NOAUTH") || error.starts_with("WRONGPASS")) {
+    return "Give its password with --password-file or REDISCLI_AUTH.";
+  }
+  if (error.contains("payload version") || error.contains("Bad data format")) {
+    return "The target does not support this value, such as a hash with expiring fields or a module's type. Choose other keys with --keys.";
+  }
+  if (error.contains("DB index")) return "Raise the target's `databases`.";
+  return "";
+}
+
+std::string_view info_value(std::string_view info, std::string_view field) {
+  for (const std::string_view line : split(info, '\n')) {
+    if (line.starts_with(field) && line.substr(field.size()).starts_with(':'))
+      return trim(line.substr(field.size() + 1));
+  }
+  return "";
+}
+
+std::vector<int> databases_in(std::string_view info) {
+  std::vector<int> databases;
+  for (const std::string_view line : split(info, '\n')) {
+    const auto number = line.starts_with("db") ? parse_int64(line.substr(2, line.find(':') - 2)) : std::nullopt;
+    if (number) databases.push_back(static_cast<int>(*number));
+  }
+  return databases;
+}
+
+uint64_t keys_in(std::string_view info) {
+  uint64_t keys = 0;
+  for (const int database : databases_in(info)) {
+    const std::string_view counts = info_value(info, fmt::format("db{}", database));  // "keys=7,expires=0,..."
+    keys += parse_uint64(counts.substr(0, counts.find(',')).substr(counts.find('=') + 1)).value_or(0);
+  }
+  return keys;
+}
+
+}  // namespace holdfast::sentinel::cli

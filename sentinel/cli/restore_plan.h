@@ -1,0 +1,71 @@
+// Decides what `holdfast backup restore` does with each archived key, and reports it. Pure.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace holdfast::sentinel::cli {
+
+enum class OnConflict : uint8_t { keep, replace, suffix };
+
+// What the target has under a name. Only OnConflict::suffix compares values, so otherwise every value counts as different.
+enum class LiveValue : uint8_t { absent, same, different };
+
+enum class KeyFate : uint8_t {
+  create,
+  replace,
+  put_beside,      // It is restored under its name with the suffix.
+  keep,            // The target's key stays, and the archived one is skipped.
+  already_there,   // The target has the archived value, with or without the suffix.
+  suffix_is_taken  // Both names have other values, so the archived one is skipped.
+};
+
+// `beside` is what the target has under the name with the suffix.
+KeyFate fate_of(OnConflict conflict, LiveValue live, LiveValue beside);
+bool is_written(KeyFate fate);
+
+// Counts the keys with each fate, and remembers the first names.
+class RestoreTally {
+ public:
+  static constexpr size_t kMostNames = 20;
+
+  void add(KeyFate fate, int database, std::string_view key);
+  uint64_t count(KeyFate fate) const { return rows_[static_cast<size_t>(fate)].count; }
+  uint64_t written() const { return count(KeyFate::create) + count(KeyFate::replace) + count(KeyFate::put_beside); }
+  uint64_t total() const;
+
+  // These return a line for each fate that occurs. `thing` is "key" or "function library".
+  std::string preview_text(std::string_view thing) const;
+  std::string result_text(std::string_view thing) const;  // It also lists the names that were skipped.
+
+ private:
+  struct Row {
+    uint64_t count = 0;
+    std::vector<std::string> names;  // printable
+  };
+  std::array<Row, static_cast<size_t>(KeyFate::suffix_is_taken) + 1> rows_;
+};
+
+// Returns how many of the first keys, which have these sizes, are sent together. It is at least one, unless there is none.
+size_t restore_batch_length(std::span<const uint64_t> sizes);
+
+// Returns whether two DUMP payloads are the same but for their versions. Equal values may still have different payloads.
+bool is_same_payload(std::string_view one, std::string_view other);
+
+// Returns whether an error reply means that a failover or a restart is under way.
+bool is_passing_refusal(std::string_view error);
+// Returns a sentence with the remedy for the target's error reply, or "".
+std::string_view remedy_for_refusal(std::string_view error);
+
+// Returns the value of a field in a reply to INFO, or "".
+std::string_view info_value(std::string_view info, std::string_view field);
+// Returns the databases that a reply to INFO lists.
+std::vector<int> databases_in(std::string_view info);
+uint64_t keys_in(std::string_view info);  // of all databases
+
+}  // namespace holdfast::sentinel::cli
