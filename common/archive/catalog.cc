@@ -200,7 +200,9 @@ std::vector<AbandonedBranch> Catalog::abandoned_branches() const {
     const auto segments = lineage.segments();
     for (size_t i = 0; i + 1 < segments.size(); ++i) {
       const SegmentName& name = segments[i].name;
-      if (segments[i + 1].name.from < name.to) abandoned.push_back({lineage.period().name, name.branch, name.end});
+      if (segments[i + 1].name.from >= name.to) continue;
+      const auto spans = spans_of({Lineage(lineage.period(), segments.first(i + 1))});
+      if (!spans.empty()) abandoned.push_back({lineage.period().name, name.branch, spans.back().last});
     }
   }
   std::ranges::stable_sort(abandoned, {}, &AbandonedBranch::last);

@@ -30,7 +30,7 @@ struct ListedFlush {
 struct AbandonedBranch {
   PeriodName period;
   RunId branch;
-  Second last = 0;  // the second that has all of them
+  Second last = 0;  // the newest second of that branch
 };
 
 // What a user wants to restore.

@@ -24,7 +24,10 @@ Spool::Spool(FileSystem& fs, std::string directory, OnFile on_file)
       base_{join_path(directory_, "base.tmp")} {}
 
 Result<> Spool::open() {
-  auto made = first_error(fs_.make_directory(directory_), [&] { return fs_.sync_directory(directory_of(directory_)); });
+  // A process that was killed may have replaced the recording without syncing the directory.
+  auto made = first_error(
+      fs_.make_directory(directory_), [&] { return fs_.sync_directory(directory_of(directory_)); },
+      [&] { return fs_.sync_directory(directory_); });
   if (!made) return made;
   auto lock = fs_.open(join_path(directory_, "lock"), FileSystem::Mode::append);
   if (!lock) return std::unexpected(lock.error());

@@ -27,6 +27,7 @@ bool ModelNode::continues(const HistoryPosition& position) const {
 
 ModelGroup::ModelGroup(Simulation& world) : world_(world), backlog_bytes_(world.chance(0.3) ? 1500 : 1'000'000) {
   replace_data(0);
+  for (ModelNode& node : nodes_) node = nodes_[primary_];
 }
 
 void ModelGroup::write(int64_t unix_ms) {

@@ -83,6 +83,7 @@ TEST_F(SourceChooserTest, FailedFullSyncsAreRepeatedLessAndLessOften) {
 
 TEST(SourceReport, ContinuesAcrossSeveralFailoversOnlyWhereTheBacklogSpansThem) {
   Identity identity;
+  identity.run = id_of('e');
   identity.history = {{{id_of('a')}, {id_of('b'), 100}, {id_of('c'), 200}}, 300, 300};
   const auto report = [&](int first_byte) {
     return parse_source_report(
