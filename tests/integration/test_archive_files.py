@@ -1,0 +1,73 @@
+"""An archive's files over time: daily bases, retention, lost files, and the files of each format version."""
+
+import json
+import pathlib
+import tarfile
+
+import pytest
+
+import tiers
+from archive import SOURCE, Archiver, digest_of, next_second
+from harness import Workspace, poll
+from released_files import HERE
+from s3_server import S3Server
+from wrong_clock import WrongClock
+
+pytestmark = [pytest.mark.ours, pytest.mark.ci]
+DAY = 86_400
+
+
+@pytest.mark.parametrize("version", sorted(path.name for path in (HERE / "archives").iterdir()))
+def test_archives_of_each_format_version_restore(space: Workspace, version: str) -> None:
+    with tarfile.open(HERE / "archives" / version) as tar:
+        tar.extractall(space.folder)
+    reader = Archiver(space)
+    digests = json.loads((pathlib.Path(reader.location) / "digests.json").read_text())
+    assert len(digests) == 4
+    assert {moment: reader.restored_digest(moment) for moment in digests} == digests
+    reader.backup("verify")
+
+
+@pytest.mark.parametrize("store", tiers.cases(["directory", "bucket"], ci=["directory"]))
+def test_retention_deletes_only_the_expired_files_of_its_own_group(space: Workspace, store: str) -> None:
+    s3 = S3Server(space) if store == "bucket" else None
+    namesake = Archiver(space, nodes=[space.node("namesake", SOURCE)], name="other", s3=s3).start()
+    namesake.stop()
+    (foreign,) = namesake.listing()["spans"]
+
+    # A ping before a base would make the first seconds of that day need the base of the day before.
+    node, clock = space.node("node", SOURCE + "repl-ping-replica-period 3000\nrepl-timeout 3600\n"), WrongClock(space)
+    archiver = Archiver(space, nodes=[node], conf="archive-keep-days 2\n", location=namesake.location, s3=s3)
+    archiver.environment |= clock.env
+    days = []
+    for day in (1, 3, 5, 6):
+        clock.set_ahead(day * DAY + len(days) * 600)
+        bases = node.info("stats")["sync_full"]
+        archiver.start()
+        poll(lambda: archiver.process.log().count("Fetched a new base") == bases, 60, f"the base of day {day}")  # noqa: B023
+        node.pipeline([("SET", "day", day)])
+        archiver.stop()
+        days.append((archiver.listing()["spans"][-1]["last"], digest_of(node)))
+
+    def is_expired() -> bool:
+        return not {second for second, _ in days[:2]} & set(archiver.listed_seconds())
+
+    archiver.start()
+    poll(is_expired, 60, "the first two days have been deleted")
+    assert [(second, archiver.restored_digest(second)) for second, _ in days[2:]] == days[2:]
+    assert archiver.listing()["spans"][0] == foreign
+    archiver.stop()
+    archiver.backup("verify")
+
+
+def test_the_archiver_replaces_a_base_that_the_store_has_lost(space: Workspace) -> None:
+    node = space.node("node", SOURCE)
+    node.pipeline([("SET", "key", "value")])
+    archiver = Archiver(space, nodes=[node]).start()
+    archiver.stop()
+    next(path for path in archiver.files() if path.suffix == ".rdb").unlink()
+    archiver.start()
+    poll(lambda: "Fetched a new base" in archiver.process.log(), 60, "a new base")
+    second = next_second()
+    archiver.stop()
+    assert archiver.restored_digest(second) == digest_of(node)
