@@ -125,7 +125,7 @@ holdfast_library(node/archive DEPENDS common/base common/time common/fs common/q
                  common/archive node/replication)
 
 holdfast_unit(node_archiver ASIO)
-holdfast_library(node/io/archive ASIO DEPENDS common/base common/time common/fs common/log common/resp common/access
+holdfast_library(node/io/archive ASIO DEPENDS common/base common/log common/resp common/access
                  common/process common/config common/metrics common/net common/tls common/http common/archive
                  common/archive/io node/replication node/archive)
 

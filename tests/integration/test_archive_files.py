@@ -32,7 +32,7 @@ def test_archives_of_each_format_version_restore(space: Workspace, version: str)
 def test_retention_deletes_only_the_expired_files_of_its_own_group(space: Workspace, store: str) -> None:
     s3 = S3Server(space) if store == "bucket" else None
     namesake = Archiver(space, nodes=[space.node("namesake", SOURCE)], name="other", s3=s3).start()
-    namesake.stop()
+    namesake.finish(next_second())
     (foreign,) = namesake.listing()["spans"]
 
     # A ping before a base would make the first seconds of that day need the base of the day before.
@@ -41,13 +41,14 @@ def test_retention_deletes_only_the_expired_files_of_its_own_group(space: Worksp
     archiver.environment |= clock.env
     days = []
     for day in (1, 3, 5, 6):
-        clock.set_ahead(day * DAY + len(days) * 600)
+        ahead = day * DAY + len(days) * 600
+        clock.set_ahead(ahead)
         bases = node.info("stats")["sync_full"]
         archiver.start()
         poll(lambda: archiver.process.log().count("Fetched a new base") == bases, 60, f"the base of day {day}")  # noqa: B023
         node.pipeline([("SET", "day", day)])
-        archiver.stop()
-        days.append((archiver.listing()["spans"][-1]["last"], digest_of(node)))
+        days.append((next_second() + ahead, digest_of(node)))
+        archiver.finish(days[-1][0])
 
     def is_expired() -> bool:
         return not {second for second, _ in days[:2]} & set(archiver.listed_seconds())
@@ -69,5 +70,5 @@ def test_the_archiver_replaces_a_base_that_the_store_has_lost(space: Workspace) 
     archiver.start()
     poll(lambda: "Fetched a new base" in archiver.process.log(), 60, "a new base")
     second = next_second()
-    archiver.stop()
+    archiver.finish(second)
     assert archiver.restored_digest(second) == digest_of(node)

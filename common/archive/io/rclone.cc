@@ -11,10 +11,10 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
-#include <fstream>
 #include <nlohmann/json.hpp>
 
 #include "common/base/text.h"
+#include "common/fs/file_system.h"
 #include "common/net/owned_descriptor.h"
 
 namespace holdfast::archive {
@@ -65,11 +65,10 @@ class RcloneWatch {
   // Returns a number that grows with progress. The statistics stand still while rclone hashes a large file or lists a
   // large directory, but its reads show that.
   uint64_t progress() const {
-    std::ifstream counters(fmt::format("/proc/{}/io", child_));
-    std::string name;
-    uint64_t bytes_read = 0;
-    counters >> name >> bytes_read;
-    return counted_ + (bytes_read >> 16);
+    PosixFileSystem fs;
+    const std::string counters = read_whole_file(fs, fmt::format("/proc/{}/io", child_)).value_or("");
+    const auto words = split(std::string_view(counters).substr(0, counters.find('\n')), ' ');  // "rchar: 123"
+    return counted_ + (words.empty() ? 0 : parse_uint64(words.back()).value_or(0) >> 16);
   }
   const std::string& message() const { return message_; }
 

@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <filesystem>
 #include <set>
 #include <utility>
 
@@ -54,13 +53,10 @@ class DirectoryStore final : public Store {
   Result<> upload(const std::string& directory, std::span<const std::string> paths) override {
     for (const std::string& path : paths) {
       const std::string target = join_path(root_, path), temporary = target + ".tmp";
-      std::error_code error;
-      const bool created = std::filesystem::create_directories(directory_of(target), error);
-      if (error) return fail_errno(error.value(), "Cannot create " + directory_of(target));
+
       auto stored = first_error(
-          copy(join_path(directory, path), temporary), [&] { return fs_.rename(temporary, target); },
-          [&] { return fs_.sync_directory(directory_of(target)); },
-          [&] { return created ? fs_.sync_directory(root_) : Result<>(); });
+          make_directories(directory_of(target)), [&] { return copy(join_path(directory, path), temporary); },
+          [&] { return fs_.rename(temporary, target); }, [&] { return fs_.sync_directory(directory_of(target)); });
       if (!stored) {
         (void)fs_.remove(temporary);
         return stored;
@@ -82,6 +78,13 @@ class DirectoryStore final : public Store {
     auto names = fs_.list(directory);
     if (!names && names.error().code == ENOENT) return {};
     return names;
+  }
+
+  Result<> make_directories(const std::string& path) {
+    if (fs_.exists(path) || directory_of(path) == path) return {};
+    return first_error(
+        make_directories(directory_of(path)), [&] { return fs_.make_directory(path); },
+        [&] { return fs_.sync_directory(directory_of(path)); });
   }
 
   Result<> copy(const std::string& from, const std::string& to) {

@@ -54,7 +54,10 @@ void GroupSurvey::connect(const Key& key, Peer& peer) {
       io_, {.address = key.second, .source_address = "", .encryption = encryption_, .limits = {}}, *this);
   // A server without a password refuses AUTH, so only the commands after it tell whether the login has worked.
   const auto login = (key.first == Kind::sentinel ? logins_.for_sentinels() : logins_.for_nodes()).commands();
-  if (!login.empty()) peer.link->send(login, nullptr);
+  if (login.empty()) return;
+  peer.link->send(login, [&peer](std::span<const resp::Reply> replies) {
+    if (replies.back().is_error()) peer.login_error = replies.back().text;
+  });
 }
 
 void GroupSurvey::ask(const Key& key, Peer& peer, archive::Second archived) {
@@ -70,7 +73,11 @@ void GroupSurvey::ask(const Key& key, Peer& peer, archive::Second archived) {
     peer.waiting = false;
     const resp::Reply& first = replies.front();
     // The next connection logs in again, perhaps with a password that has been corrected.
-    if (first.is_error()) return drop(key, peer, in_quotes(resp::without_arguments(first.text).substr(0, 200)));
+    if (first.is_error()) {
+      const std::string& cause =
+          first.text.starts_with("NOAUTH") && !peer.login_error.empty() ? peer.login_error : first.text;
+      return drop(key, peer, in_quotes(resp::without_arguments(cause).substr(0, 200)));
+    }
     key.first == Kind::sentinel ? take_view(key.second, peer, replies) : take_info(key.second, peer, first);
   });
 }

@@ -37,7 +37,7 @@ class GroupSurvey final : private net::RespLink::Handler {
     std::shared_ptr<net::RespLink> link{};
     Instant asked{};
     bool waiting = false, takes_reports = false;
-    std::string state = "no reply yet";
+    std::string state = "no reply yet", login_error{};
   };
   struct View {  // of one sentinel
     uint64_t epoch = 0;
