@@ -106,7 +106,7 @@ class Command:
             client.execute_command("CLIENT", "PAUSE", 600_000, "WRITE")
             process = self.space.run("restore", [BIN / "holdfast", "backup", "restore", self.location, "--at", f"@{self.second}",
                                                  "--yes", *options], env=self.environment)
-            poll(lambda: client.info("clients")["blocked_clients"] > 0, 60, "the restore sends its first keys")
+            poll(lambda: any(other["cmd"] == "restore" for other in client.client_list()), 60, "the restore sends its first keys")
             process.pause()
             client.execute_command("CLIENT", "UNPAUSE")
             poll(client.dbsize, 30, "the first keys arrive")

@@ -22,7 +22,7 @@ ArchiveListing sample_listing() {
 TEST(CliBackupText, ShowsSpansGapsFlushesAndAbandonedWrites) {
   EXPECT_EQ(listing_text(sample_listing(), kMidnight + 3935),
             "FROM                     TO                       LENGTH  PERIOD\n"
-            "2027-01-03 00:00:00 UTC  2027-01-03 00:59:59 UTC  1 h     aaaaaaaa\n"
+            "2027-01-03 00:00:00 UTC  2027-01-03 00:59:59 UTC  60 min  aaaaaaaa\n"
             "2027-01-03 00:00:10 UTC  2027-01-03 00:00:19 UTC  10 s    bbbbbbbb\n"
             "2027-01-03 01:00:00 UTC  2027-01-03 01:04:59 UTC  5 min   gap: cannot be restored\n"
             "2027-01-03 01:05:00 UTC  2027-01-03 01:05:29 UTC  30 s    aaaaaaaa\n"
