@@ -16,7 +16,8 @@ import pytest
 
 from archive import SOURCE, Archiver, digest_of, next_second
 from certificates import Certificates
-from harness import BIN, REDIS, Group, Process, Server, Workspace, patience, poll
+from cluster import Cluster
+from harness import BIN, HOLDFAST, REDIS, Group, Process, Server, Workspace, patience, poll
 from newer_servers import newer_server
 from proxies import ScriptedSentinel, start_proxy
 from sites import Sites
@@ -75,6 +76,14 @@ def settle(archiver: Archiver) -> int:
     return second
 
 
+@contextlib.contextmanager
+def terminal() -> Iterator[tuple[int, int]]:
+    ends = pty.openpty()
+    yield ends
+    for end in ends:
+        os.close(end)
+
+
 @dataclasses.dataclass
 class Command:
     """Runs `holdfast backup` with a TMPDIR of its own, which it must leave empty."""
@@ -102,10 +111,12 @@ class Command:
 
     def stop_after_first_batch(self, primary: Server, *options: object) -> Process:
         """Returns a restore that is paused by SIGSTOP, and of which the primary has executed the first writes."""
-        with primary.client() as client:
+        with primary.client() as client, terminal() as (keyboard, stdin):
+            process = self.space.run("restore", [BIN / "holdfast", "backup", "restore", self.location, "--at", f"@{self.second}", *options],
+                                     env=self.environment, stdin=stdin)
+            process.wait_log("Continue", 60)
             client.execute_command("CLIENT", "PAUSE", 600_000, "WRITE")
-            process = self.space.run("restore", [BIN / "holdfast", "backup", "restore", self.location, "--at", f"@{self.second}",
-                                                 "--yes", *options], env=self.environment)
+            os.write(keyboard, b"y\n")
             poll(lambda: any(other["cmd"] == "restore" for other in client.client_list()), 60, "the restore sends its first keys")
             process.pause()
             client.execute_command("CLIENT", "UNPAUSE")
@@ -163,11 +174,9 @@ def test_it_shows_the_changes_and_asks(command: Command, history: History, space
     assert f"Create {KEYS + 1} keys: " in text and "Create 1 function library: shop" in text and "add --yes" in text
     for answer, status in ((b"n\n", 1), (b"y\n", 0)):
         assert target.info("keyspace") == {}
-        terminal, stdin = pty.openpty()
-        os.write(terminal, answer)
-        assert "Continue?" in command.restore("--into", address(target), status=status, stdin=stdin)
-        os.close(terminal)
-        os.close(stdin)
+        with terminal() as (keyboard, stdin):
+            os.write(keyboard, answer)
+            assert "Continue?" in command.restore("--into", address(target), status=status, stdin=stdin)
     assert digest_of(target) == history.digest
     assert target.pipeline([("PEXPIRETIME", "cart:1"), ("PEXPIRETIME", "cart:2")]) == [EXPIRY, -1]
 
@@ -331,6 +340,28 @@ def test_the_archive_of_a_site_is_restored(space: Workspace) -> None:
         paris("FLUSHALL")
         command.into(paris.primary)
         poll(lambda: virginia("MGET", "cart:1", "cart:2", "other") == ["tea", "5", "x"], 30, "the other site gets the keys")
+
+
+@pytest.mark.long
+def test_it_waits_for_a_second_that_is_not_archived_yet(space: Workspace) -> None:
+    node = space.node("node", SOURCE)
+    archiver = Archiver(space, nodes=[node]).start()
+    poll(lambda: archiver.listing()["spans"], 60, "the archive has its base", 0.1)
+    node.pipeline([("SET", "cart", "tea")])
+    second = next_second()
+    node.pipeline([("DEL", "cart")])
+    archiver.backup("restore", "--at", f"@{second}", "--yes")
+    assert node.pipeline([("GET", "cart")]) == ["tea"]
+
+
+@pytest.mark.long
+def test_the_archive_of_a_shard_is_restored_only_into_that_shard(space: Workspace) -> None:
+    nodes = Cluster(space, kinds=(HOLDFAST,) * 3, timeout=60_000).create(replicas=0).nodes
+    nodes[0].pipeline([("SET", "b", "in slot 3300")])
+    command = own_archive(space, nodes[0])
+    nodes[0].pipeline([("FLUSHALL",)])
+    assert "Another shard" in command.into(nodes[1], status=1)
+    assert "Created 1 key." in command.into(nodes[0])
 
 
 @pytest.mark.long

@@ -151,6 +151,7 @@ Result<> RestoreTarget::persist(const std::function<Attempt()>& attempt) {
 }
 
 Result<> RestoreTarget::reconnect() {
+  database_ = 0;
   return persist([&] { return connect_once(); });
 }
 

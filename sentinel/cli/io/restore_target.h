@@ -18,7 +18,7 @@ class RestoreTarget {
   // Finds the server and logs in. Among this host's groups, it prefers the one with the name `archived_group`.
   static Result<RestoreTarget> open(const Request& request, const std::string& archived_group, ProgressLine& progress);
 
-  // Connects to the current primary, and waits for one during a failover.
+  // Connects to the current primary, and waits for one during a failover. The database is then 0.
   Result<> reconnect();
   Result<> select(int database);
   // Sends the commands again if a failover gets in the way, so some may run twice. Other error replies are returned.
