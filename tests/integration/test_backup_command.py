@@ -57,7 +57,7 @@ def history() -> Iterator[History]:
         archiver = Archiver(space, nodes=[node], group="shop").start()
         fill(node)
         node.pipeline([("ACL", "SETUSER", "reports", "on", ">secret", "~*", "+@read")])
-        filled = settle(archiver)
+        filled = settle(archiver, node)
         digest = digest_of(node)
         archiver.start()
         node.pipeline([("SELECT", 3), ("FLUSHDB",)])
@@ -69,11 +69,14 @@ def history() -> Iterator[History]:
         yield History(archiver.location, filled, flushed, digest)
 
 
-def settle(archiver: Archiver) -> int:
-    """Stops the archiver once it has stored all writes so far, and returns a second that has them."""
-    second = next_second()
-    archiver.finish(second)
-    return second
+def settle(archiver: Archiver, node: Server) -> int:
+    """Stops the archiver once it has stored the node's data, and returns a second that has it. A write may arrive late."""
+
+    def complete() -> int | None:
+        archiver.finish(second := next_second())
+        return second if archiver.restored_digest(second) == digest_of(node) else None
+
+    return poll(complete, 120, "the archive has all writes")
 
 
 @contextlib.contextmanager
@@ -136,7 +139,8 @@ def address(server: Server) -> str:
 def own_archive(space: Workspace, node: Server) -> Command:
     """Archives what the node has now."""
     archiver = Archiver(space, nodes=[node]).start()
-    return Command(space, archiver.location, settle(archiver))
+    archiver.finish(second := next_second())
+    return Command(space, archiver.location, second)
 
 
 def test_list_shows_times_that_restore_accepts(command: Command, history: History) -> None:
@@ -335,7 +339,7 @@ def test_the_archive_of_a_site_is_restored(space: Workspace) -> None:
         archiver = Archiver(space, nodes=[paris.primary]).start()
         virginia("INCRBY", "cart:2", 5)
         poll(lambda: paris("GET", "cart:2"), 30, "the write reaches the other site")
-        command = Command(space, archiver.location, settle(archiver))
+        command = Command(space, archiver.location, settle(archiver, paris.primary))
         assert "Wrote 2 keys" in command.restore("--output", space.folder / "carts.rdb", "--keys", "cart:*")
         paris("FLUSHALL")
         command.into(paris.primary)
@@ -345,9 +349,9 @@ def test_the_archive_of_a_site_is_restored(space: Workspace) -> None:
 @pytest.mark.long
 def test_it_waits_for_a_second_that_is_not_archived_yet(space: Workspace) -> None:
     node = space.node("node", SOURCE)
+    node.pipeline([("SET", "cart", "tea")])
     archiver = Archiver(space, nodes=[node]).start()
     poll(lambda: archiver.listing()["spans"], 60, "the archive has its base", 0.1)
-    node.pipeline([("SET", "cart", "tea")])
     second = next_second()
     node.pipeline([("DEL", "cart")])
     archiver.backup("restore", "--at", f"@{second}", "--yes")
