@@ -71,6 +71,7 @@ def test_each_unit_has_its_manual_page(tmp_path):
     assert '.SS "holdfast init member HOST...' in pages["holdfast"] and r"\fB\-\-password\-file FILE\fR" in pages["holdfast"]
     assert r"\fBproxy\-hold\-time 30000\fR" in pages["holdfast-proxy"]
     assert r"/etc/holdfast/proxy\-NAME.conf" in pages["holdfast-proxy"]
+    assert r"\fBarchive\-keep\-days 7\fR" in pages["holdfast-archive"]
 
 
 def test_a_backup_that_is_interrupted_leaves_nothing(tmp_path):
