@@ -13,6 +13,7 @@ import yaml
 
 from guides import blocks, section
 from harness import ROOT, poll
+from machines import Machine
 from packages import machine_with_packages, make_packages, needs_release_build, start_group
 from released_files import HERE as RELEASED
 
@@ -181,6 +182,16 @@ def test_a_proxy_runs_by_its_unit_and_is_replaced_by_an_upgrade(machine):
     assert machine.run("systemctl show -P MainPID holdfast-proxy@6379") not in (before, "0\n")
     poll(lambda: machine.run("redis-cli -p 7108 ping", check=False) == "PONG\n", 30, "the new proxy serves", 0.2)
     assert machine.run(f"systemctl stop {units}; systemctl show -P Result holdfast-proxy@6379") == "success\n"
+
+
+def test_an_archiver_is_restarted_by_an_upgrade_and_its_archive_outlives_a_purge(new_machine: Machine) -> None:
+    machine, main_pid = new_machine, "systemctl show -P MainPID holdfast-archive@mymaster"
+    machine.run("apt-get install -y ./holdfast_*.deb; holdfast init archive /srv/archive localhost --password-file <(echo secret)")
+    before = machine.run(main_pid)
+    machine.run("dpkg -i holdfast_*.deb")
+    assert machine.run(main_pid) not in (before, "0\n")
+    machine.run("dpkg --purge holdfast")
+    assert machine.run(f"{main_pid}; stat -c %U /srv/archive; find /etc/systemd/system -name 'holdfast*'") == "0\nholdfast\n"
 
 
 def test_data_may_lie_behind_links_to_other_disks(machine):

@@ -100,6 +100,28 @@ def test_restoring_a_scheduled_backup(shell: Callable[..., None], namespace: Nam
     )
 
 
+@pytest.mark.parametrize("tls", [False, True], ids=["remote", "volume-tls"])
+def test_undoing_a_flush_from_the_continuous_backup(shell: Callable[..., None], namespace: Namespace, tmp_path: pathlib.Path, tls: bool) -> None:
+    namespace.add_certificate(tmp_path)
+    for claim in ("backups", "shop-holdfast-archive"):
+        namespace.provide_volume(claim)
+    api(f"{namespace.path}/persistentvolumeclaims", "POST", {
+        "metadata": {"name": "backups"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
+    (tmp_path / "rclone.conf").write_text("[store]\ntype = alias\nremote = /data/bucket\n")  # The bed reaches no object store.
+    to_remote, restore = commands("Continuous backup")
+    listing = "kubectl exec deploy/shop-holdfast-archive -- holdfast backup list --json"
+    shell(
+        install_with("auth.password=first" + (",tls.existingSecret=tls,tls.authClients=true" if tls else "")), "password=first",
+        *(commands("TLS") if tls else []), eventually("cli set greeting hello"),
+        "upgrade --set backup.to=/archive,backup.existingClaim=backups" if tls else to_remote,
+        eventually(f"{listing} | grep -q first"), "kubectl rollout restart deploy/shop-holdfast-archive",
+        "kubectl rollout status deploy/shop-holdfast-archive --timeout=120s",
+        "cli flushall", "cli set later kept", eventually(f"{listing} | grep -q '\"time\"'"),
+        restore, expect("cli get greeting", "hello"), expect("cli get later", "kept"),
+        "kubectl exec deploy/shop-holdfast-archive -- holdfast doctor",
+    )
+
+
 def test_enlarging_the_volumes(shell: Callable[..., None], namespace: Namespace) -> None:
     """Kubernetes accepts the larger claims, but the bed has no driver that would act on them."""
     api("/apis/storage.k8s.io/v1/storageclasses", "POST",

@@ -85,14 +85,14 @@ def client_on(machine: Machine, port: int = 6379) -> Iterator[redis.Redis]:
         yield client
 
 
-def wait_complete(members: list[Machine]) -> Machine:
+def wait_complete(members: list[Machine], name: str = "mymaster") -> Machine:
     """Returns the primary once all nodes are its voters, and the sentinels know exactly these members."""
 
     def complete() -> Machine | None:
         states = {}
         for member in members:
             with client_on(member, 26379) as sentinel:
-                group = sentinel.sentinel_master("mymaster")
+                group = sentinel.sentinel_master(name)
             if (group["num-slaves"], group["num-other-sentinels"], group["flags"]) != (2, 2, "master"):
                 return None
             with client_on(member) as node:

@@ -27,8 +27,8 @@ REPOSITORY, REDIS_IMAGE, PAUSE_IMAGE = "registry.example.com/holdfast", "localho
 PREVIOUS_TAG, V0_4_TAG = "previous", "0.4.0"
 SERVERS = ("holdfast-node", "holdfast-sentinel")
 # The guide's commands and the backups use these.
-TOOLS = ("redis-cli", "date", "find", "grep", "ls", "mktemp", "mv", "rm", "sed", "sh", "sleep", "sort", "sync", "tail", "tar", "test",
-         "timeout", "xargs")
+TOOLS = ("redis-cli", "date", "find", "grep", "ls", "mktemp", "mv", "rclone", "rm", "sed", "sh", "sleep", "sort", "sync", "tail", "tar",
+         "test", "timeout", "xargs")
 ADDRESSES = pathlib.Path("/var/lib/cni/networks/bed")  # a file for each address that a pod has
 # On a real cluster, the control plane and Helm have other machines. Here they must not take the processor from the pods.
 YIELDING = ("nice", "-n", "10")
