@@ -268,6 +268,7 @@ def test_an_interrupted_restore_leaves_nothing_and_can_be_repeated(command: Comm
     restore = command.stop_after_first_batch(target, "--into", address(target), "--suffix", ":old")
     children = pathlib.Path(f"/proc/{restore.pid}/task/{restore.pid}/children").read_text().split()
     assert len(children) == 1 and [path.stat().st_mode & 0o777 for path in command.temporary.iterdir()] == [0o700]
+    assert pathlib.Path("/proc", children[0], "oom_score_adj").read_text() == "1000\n"
     restore.signal(signal.SIGINT)
     restore.resume()
     assert restore.wait_exit() == 1 and "interrupted" in restore.log() and "run the command again" in restore.log()

@@ -36,6 +36,9 @@ constexpr std::pair<const char*, const char*> kTemporaryOptions[] = {
     {"--aof-load-truncated", "no"},
     {"--auto-aof-rewrite-percentage", "0"},
     {"--maxmemory", "0"},
+    // If the host runs out of memory, the kernel must kill this node, and not a member or an application.
+    {"--oom-score-adj", "absolute"},
+    {"--oom-score-adj-values", "1000 1000 1000"},
     {"--replicate-settings", "no"},
     {"--site-leave", "yes"},
     {"--enable-debug-command", "yes"},
