@@ -11,19 +11,11 @@ namespace {
 constexpr size_t kLongestArchivedName = 64;  // With every byte escaped, it still fits into a directory's name.
 
 bool applies_to_archiver(const config::Option& option) {
-  constexpr std::string_view kNames[] = {"dir",
-                                         "supervised",
-                                         "http-port",
-                                         "http-bind",
-                                         "http-tls",
-                                         "http-password-file",
-                                         "loglevel",
-                                         "logfile",
-                                         "log-format",
-                                         "log-timestamp-format",
-                                         "syslog-enabled",
-                                         "syslog-ident",
-                                         "syslog-facility"};
+  constexpr std::string_view kNames[] = {"dir",          "supervised",
+
+                                         "http-bind",    "http-tls",       "http-password-file",   "loglevel",
+                                         "logfile",      "log-format",     "log-timestamp-format", "syslog-enabled",
+                                         "syslog-ident", "syslog-facility"};
   const std::string& name = option.name();
   if (!name.starts_with("tls-")) return std::ranges::count(kNames, name) > 0;
   return name != "tls-port" && name != "tls-cluster" && name != "tls-proxy-names" && !option.has(config::kNoEffect);
@@ -40,6 +32,8 @@ void add_archive_rows(config::Registry& registry, ArchiveOptions& options) {
   constexpr config::Flags kFlags = config::kOwn | config::kImmutable;
   config::add_server_rows(registry, options);
   registry.retain(applies_to_archiver);
+  registry.integer("http-port", options.http_port, 0, 65535, kFlags,
+                   "HTTP port for metrics and /health; 0 disables it.");
   registry.text("archive-to", options.to, kFlags,
                 "Directory, or rclone remote such as store:backups/shop, for the archive.");
   registry.text("archive-group", options.group, kFlags,

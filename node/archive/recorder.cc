@@ -120,6 +120,7 @@ Result<> Recorder::complete_segment() {
   recording_.end = name.end;
   auto completed = spool_.complete_segment(name, open_->index, recording_);
   open_ = OpenSegment{{name.number + 1, name.end, name.end, name.branch, name.to, name.to}};
+  open_->has_write = name.from < recording_.base.offset;  // A base serves only the segments that begin after it.
   return completed;
 }
 

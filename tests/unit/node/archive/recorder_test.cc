@@ -96,6 +96,14 @@ TEST_F(RecorderTest, ABaseIsDueByAgeAndBySize) {
   EXPECT_FALSE(recorder_.wants_base(now_));
 }
 
+TEST_F(RecorderTest, AnIdleGroupSoonGetsASegmentThatBeginsAfterANewBase) {
+  run_until(1001, streamed({"PING"}));
+  ASSERT_TRUE(spool_.add_to_base("rdb"));
+  ASSERT_TRUE(recorder_.add_base(recorder_.position(now_).value(), now_));
+  run_until(1100, streamed({"PING"}));
+  EXPECT_THAT(ends_, ElementsAre(1010, 1020));
+}
+
 TEST_F(RecorderTest, ABaseIsDueWhenAFailoverAbandonsTheLastOne) {
   ASSERT_TRUE(recorder_.disconnect(now_));
   recorder_.resume({new_id_, 499}, now_);
