@@ -88,10 +88,11 @@ class RcloneWatch {
       note(text->get_ref<const std::string&>());
     }
   }
-  // The last message sums up the failure. It may quote a server, so it must not reach a terminal as it is.
+  // The last message sums up the failure, and may continue on indented lines. It may quote a server, so it must not reach a terminal as it is.
   void note(std::string_view text) {
     if (trim(text).empty()) return;
-    message_ = trim(text).substr(0, kLongestMessage);
+    const bool continues = text.starts_with('\t') || text.starts_with("caused by");
+    message_ = ((continues ? message_ + " " : "") + std::string(trim(text))).substr(0, kLongestMessage);
     std::ranges::replace_if(message_, [](char c) { return c < ' ' || c > '~'; }, ' ');
   }
 

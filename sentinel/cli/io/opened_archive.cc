@@ -8,19 +8,34 @@
 
 #include "common/fs/file_system.h"
 #include "common/page/words.h"
+#include "sentinel/cli/archive_plan.h"
 #include "sentinel/cli/io/host.h"
 #include "sentinel/cli/io/interruption.h"
+#include "sentinel/cli/rclone_config.h"
 #include "sentinel/status/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
+
+namespace {
+
+// On a new host, the file is there before the archiver is set up.
+std::string installed_config_for(const std::string& location) {
+  PosixFileSystem fs;
+  const std::string path = kRcloneConfigFile;
+  const auto remote = remote_of(location);
+  return remote && !remote->empty() && RcloneConfig(read_whole_file(fs, path).value_or("")).has(*remote) ? path : "";
+}
+
+}  // namespace
 
 Result<OpenedArchive> OpenedArchive::open(const Request& request) {
   auto services = find_backup_services(request);
   // With a location, a user who cannot read this host's config files does not need them.
   if (!services && (request.location.empty() || !request.config.empty())) return std::unexpected(services.error());
   if (!services) services.emplace();
-  const auto place = archive_place(*services, request);
+  auto place = archive_place(*services, request);
   if (!place) return std::unexpected(place.error());
+  if (place->rclone_config.empty()) place->rclone_config = installed_config_for(place->location);
   if (!request.rclone_config.empty() && ::access(request.rclone_config.c_str(), R_OK) != 0) {
     return fail("Cannot read {}: {}.", printable(request.rclone_config), std::strerror(errno));
   }

@@ -154,6 +154,11 @@ TEST_F(RcloneTest, AFailureHasTheLastMessageAsPlainText) {
   EXPECT_EQ(result.error().code, ENOENT);
 }
 
+TEST_F(RcloneTest, AMessageMayHaveSeveralLines) {
+  EXPECT_EQ(run(R"(printf 'first\nForbidden\n\tstatus code: 403\n' >&2; exit 1)").error().text,
+            "rclone: Forbidden status code: 403");
+}
+
 TEST_F(RcloneTest, IsKilledWithoutProgress) {
   EXPECT_THAT(run("sleep 3600", Seconds(0)).error().text, HasSubstr("no progress"));
 }
