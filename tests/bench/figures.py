@@ -41,6 +41,7 @@ METRICS = {
     "save_seconds": Metric("duration", "s"),
     "of_throughput": Metric("relative throughput", "", higher_is_better=True),
     "extra_mb": Metric("extra memory", "MB"),
+    "peak_mb": Metric("peak memory", "MB"),
     "extra_percent": Metric("extra memory", "% of the value's"),
     "used_of_text": Metric("used memory / text", ""),
     "resident_of_text": Metric("resident memory / text", ""),

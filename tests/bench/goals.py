@@ -3,6 +3,7 @@
 import statistics
 from collections.abc import Iterator
 
+import archive_costs
 import deployed
 import json_bloom
 import site_costs
@@ -81,6 +82,7 @@ def goals(group: str, figures: Figures, names: dict[str, str]) -> Iterator[Judge
     yield from bounded(figures)
     yield from json_bloom.goals(figures)
     yield from site_costs.goals(figures)
+    yield from archive_costs.goals(figures)
     yield from stalls(figures)
     yield from saves(figures, ratio)
     yield from syncs(figures, ratio)

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 
+import archive_costs
 import deployed
 import json_bloom
 import memory_works
@@ -59,6 +60,8 @@ DEVELOPER: Groups = {
     "load": (loading, "Loading the data at startup."),
     "save": (saving, "Background saves while 50 clients write. Throughput is relative to an identical server that is not saving."),
     "sync": (syncing, "A full sync under write load."),
+    archive_costs.GROUP: (archive_costs.archive_costs, "Continuous backup of 1M keys and 3.6M SETs at 50,000 per second, with 64-byte values. "
+                          "The CPU time of the archiver includes rclone, but its memory does not."),
     "aof": (aof, "AOF throughput: no pipelining, 64-byte values, 1M keys. With `always`, 1 ms is added to each fsync, except in the rows marked "
                  "\"fsync as it is\". The redis-benchmark rows include the time during which the hypervisor paused a core."),
 }  # fmt: skip

@@ -5,6 +5,7 @@ import pathlib
 import re
 from typing import Any
 
+import archive_costs
 import json_bloom
 import machine
 import site_costs
@@ -13,7 +14,7 @@ from servers import FLOOR, OTHER, OURS, PEERS, REDIS, VALKEY, Failure, Make
 
 Results = dict[str, dict[str, Any]]  # by group
 NAMES = {OURS: "Holdfast", OTHER: "Other build", REDIS: "Redis", VALKEY: "Valkey", FLOOR: "Floor"}
-WITHOUT_PEERS = {json_bloom.GROUP, site_costs.GROUP}
+WITHOUT_PEERS = {archive_costs.GROUP, json_bloom.GROUP, site_costs.GROUP}
 
 
 def circumstances(makes: list[Make], scale: str) -> dict[str, Any]:

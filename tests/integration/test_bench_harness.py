@@ -209,7 +209,7 @@ def test_the_page_has_all_loads_and_whole_turns(tmp_path, option):
 
 
 def test_named_groups_print_their_tables_and_write_no_page(tmp_path):
-    groups = ["threads", "load", "aof", *(["types", "tls", "caching", "memory-large", "stalls", "save", "sync", "key-analysis"] if LONG else [])]
+    groups = ["threads", "load", "aof", *(["types", "tls", "caching", "memory-large", "stalls", "save", "sync", "key-analysis", "archive"] if LONG else [])]
     output = run(tmp_path, *WITH_DEBIANS_REDIS, *groups)
     assert [path.name for path in written(tmp_path)] == ["samples.json"]
     results = json.loads((tmp_path / "samples.json").read_text())

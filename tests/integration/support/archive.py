@@ -61,7 +61,7 @@ class Archiver:
         self.directory, self.http_port = space.subfolder(name), free_port()
         self.spool, self.conf = self.directory / "spool", self.directory / f"{name}.conf"
         self.location = location or (f"store:backups/{name}-{next(_numbers)}" if s3 else str(space.subfolder("archive")))
-        self.environment = dict(ENVIRONMENT)
+        self.program, self.environment = str(BIN / "holdfast-node"), dict(ENVIRONMENT)
         lines = [f"archive-to {self.location}", f"archive-group {group}", f"dir {self.directory}",
                  f"http-port {self.http_port}", "http-bind 127.0.0.1"]
         for option, members in (("archive-node", nodes), ("archive-sentinel", sentinels)):
@@ -74,8 +74,7 @@ class Archiver:
     def start(self, *options: object, wait: bool = True) -> "Archiver":
         """Starts the archiver, which continues from its spool. With `wait`, this returns once it receives the stream."""
         with self.host:
-            self.process = Process(self.name, [BIN / "holdfast-node", "--archive", self.conf, *options], self.directory,
-                                   env=self.environment)
+            self.process = Process(self.name, [self.program, "--archive", self.conf, *options], self.directory, env=self.environment)
         self.space.processes.append(self.process)
         if wait:
             self.wait_following()
@@ -90,7 +89,7 @@ class Archiver:
         assert status == 0, f"{self.name} exited with {status}:\n{self.process.log()[-3000:]}"
 
     def check_config(self, *options: object) -> subprocess.CompletedProcess:
-        return self._run([BIN / "holdfast-node", "--archive", self.conf, *options, "--check-config"])
+        return self._run([self.program, "--archive", self.conf, *options, "--check-config"])
 
     def metric(self, name: str) -> float:
         """Returns the value of holdfast_archive_<name>."""
@@ -102,6 +101,9 @@ class Archiver:
         if not found:
             raise ConnectionError(f"{self.name} has not published holdfast_archive_{name}")
         return float(found[1])
+
+    def peak_memory(self) -> int:
+        return int(re.search(r"VmHWM:\s+(\d+) kB", pathlib.Path(f"/proc/{self.process.pid}/status").read_text())[1]) << 10
 
     def wait_following(self) -> None:
         poll(lambda: self.metric("following"), 60, f"{self.name} follows a node", 0.05)
@@ -129,7 +131,10 @@ class Archiver:
         return done
 
     def listing(self) -> dict:
-        return json.loads(self.backup("list", "--json").stdout)
+        """The exit status is ignored, because an empty archive is not an error here."""
+        text = self.backup("list", "--json", check=False).stdout
+        assert text.startswith("{"), text
+        return json.loads(text)
 
     def listed_seconds(self) -> list[int]:
         return sorted({second for span in self.listing()["spans"] for second in range(span["first"], span["last"] + 1)})
