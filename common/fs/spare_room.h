@@ -4,10 +4,23 @@
 // something. A disk is shared by all writers of a process, so there is one handler for all of them.
 #pragma once
 
+#include <algorithm>
+#include <cstdint>
 #include <functional>
 #include <string>
 
+#include "common/fs/file_system.h"
+
 namespace holdfast {
+
+// Returns how much of a disk is left to a node's own data files: a gigabyte, or 5% of a small disk.
+inline uint64_t reserved_bytes(const FileSystem::Space& space) {
+  return std::min<uint64_t>(1'000'000'000, space.total / 20);
+}
+// Returns how much may go to all other files.
+inline uint64_t spare_bytes(const FileSystem::Space& space) {
+  return space.available - std::min(space.available, reserved_bytes(space));
+}
 
 // Frees some space for writing `path`, and returns false if there is nothing left to free. It is called on the thread
 // that writes, by one thread at a time, and must not write itself.

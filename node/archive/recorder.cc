@@ -11,6 +11,8 @@ namespace {
 
 // A period's times must ascend. They wait for a clock that is set back by up to this, and beyond it a new period begins.
 constexpr archive::Second kClockTolerance = 5;
+// After a longer step, the archiver was paused or disconnected, and cannot tell what was written when.
+constexpr archive::Second kLongestStep = 3;
 
 }  // namespace
 
@@ -26,7 +28,8 @@ bool Recorder::rests(Second now) const { return position(now) && spool_.recordin
 Result<> Recorder::begin_period(const archive::PeriodName& period, const HistoryPosition& at, Second now) {
   const auto size = spool_.complete_base(period, {period.started, at.id, at.offset});
   if (!size) return std::unexpected(size.error());
-  const Second begin = position(now) ? std::max(now, spool_.recording()->end) : now;  // No second is in both periods.
+  Second begin = clock_.read(at, now).time;
+  if (position(now)) begin = std::max(begin, spool_.recording()->end);  // No second is in both periods.
   recording_ = {.period = period, .position = at, .end = begin, .base = {period.started, at.offset, *size}};
   base_lost_ = malformed_ = false;
   // An empty segment makes the base restorable at once, and ties it to the period whatever becomes of its replication ID.
@@ -38,17 +41,27 @@ Result<> Recorder::begin_period(const archive::PeriodName& period, const History
 void Recorder::resume(const HistoryPosition& at, Second now) {
   recording_ = spool_.recording().value();
   if (at.id != recording_.position.id && at.offset < recording_.base.offset) recording_.base.time = 0;
-  open_segment(at, std::max(now, recording_.end));
+  open_segment(at, std::max(clock_.read(at, now).time, recording_.end));
 }
 
 void Recorder::open_segment(const HistoryPosition& at, Second begin) {
   open_ = OpenSegment{{recording_.segments + 1, begin, begin, at.id, at.offset, at.offset}};
   scanner_ = TransactionScanner(at.offset);
+  clock_.keep_only(at.id);
   held_.clear();
 }
 
 Result<> Recorder::feed(std::string_view bytes, Second now) {
-  if (auto ticked = tick(now); !ticked) return ticked;
+  while (!bytes.empty()) {
+    const StreamClock::Reading reading = read_clock(now);
+    const std::string_view part = bytes.substr(0, static_cast<size_t>(reading.up_to - scanner_.offset()));
+    if (auto taken = first_error(move_to(reading.time, now), [&] { return take(part); }); !taken) return taken;
+    bytes.remove_prefix(part.size());
+  }
+  return tick(now);
+}
+
+Result<> Recorder::take(std::string_view bytes) {
   const auto found = scanner_.scan(bytes);
   malformed_ = !found;
   if (!found) return unless_failed(fail("The replication stream is malformed"));
@@ -78,15 +91,22 @@ Result<> Recorder::append(std::string_view bytes, size_t incomplete) {
   return spool_.add_to_segment(std::exchange(held_, {}));
 }
 
-Result<> Recorder::tick(Second now) {
-  if (!open_) return {};
-  // The process may also have been paused. The segment must not claim the time that it has missed.
-  if (now < open_->name.end - kClockTolerance || now > open_->name.end + archive::kLongestAbsence) {
-    return first_error(disconnect(open_->name.end), []() -> Result<> { return fail("The system's clock has jumped"); });
+Result<> Recorder::tick(Second now) { return open_ ? move_to(read_clock(now).time, now) : Result<>(); }
+
+Result<> Recorder::move_to(Second time, Second now) {
+  const Second reached = open_->name.end;
+  const bool cannot_skip = open_->within_transaction && time > reached + archive::kLongestAbsence;
+  if (now < reached - kClockTolerance || cannot_skip) {
+    return first_error(disconnect(reached), []() -> Result<> { return fail("The system's clock has jumped"); });
   }
-  if (now <= open_->name.end) return {};
-  advance(now);
-  return due() && !open_->within_transaction ? unless_failed(complete_segment()) : Result<>();
+  if (time <= reached) return {};
+  const bool skips = time > reached + kLongestStep && !open_->within_transaction;
+  advance(skips ? reached + 1 : time);
+  if (open_->within_transaction || (!skips && !due())) return {};
+  auto completed = complete_segment();
+  open_->name.begin = open_->name.end = time;
+  open_->has_write = open_->has_write || skips;  // The skipped seconds are restorable only with the next segment.
+  return unless_failed(completed);
 }
 
 void Recorder::advance(Second to) {
@@ -107,7 +127,8 @@ Result<> Recorder::disconnect(Second now) {
   if (!open_) return {};
   // The segment includes the current second, because there may never be another one.
   const Second current = open_->name.end;
-  advance(std::max(std::min(now, current + archive::kLongestAbsence) + 1, open_->has_write ? current + 1 : current));
+  const Second time = std::min(read_clock(now).time, current + kLongestStep);
+  advance(std::max(time + 1, open_->has_write ? current + 1 : current));
   auto completed = unless_failed(complete_segment());
   open_.reset();
   return completed;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "node/archive/spool.h"
+#include "node/archive/stream_clock.h"
 #include "node/archive/transaction_scanner.h"
 
 namespace holdfast::node {
@@ -34,6 +35,11 @@ class Recorder {
   // Returns whether it is too early to connect, because the last segment has claimed the coming second.
   bool rests(Second now) const;
 
+  // Call it with the offset that a node has just reported.
+  void observe(const HistoryPosition& reported, Second now) { clock_.observe(reported, now); }
+  // Returns by how many seconds the received stream is behind the group.
+  Second lag(Second now) const { return open_ ? now - open_->name.end : 0; }
+
   // Begins a period, once the payload of a full sync is in the spool. The stream follows.
   Result<> begin_period(const archive::PeriodName& period, const HistoryPosition& at, Second now);
   // Continues the period after a partial resync. `at` is before position() if the new primary is missing writes.
@@ -50,13 +56,16 @@ class Recorder {
 
  private:
   struct OpenSegment {
-    archive::SegmentName name;  // `end` is the current second
+    archive::SegmentName name;  // `end` is the second that the stream has reached
     std::vector<archive::IndexEntry> index{};
     bool has_write = false;
     bool within_transaction = false;  // The file has the beginning of a transaction that was too long to hold back.
   };
 
   void open_segment(const HistoryPosition& at, Second begin);
+  StreamClock::Reading read_clock(Second now) { return clock_.read({open_->name.branch, scanner_.offset()}, now); }
+  Result<> move_to(Second time, Second now);
+  Result<> take(std::string_view bytes);
   void advance(Second to);
   bool due() const;
   Result<> append(std::string_view bytes, size_t incomplete);
@@ -68,6 +77,7 @@ class Recorder {
   Recording recording_;
   std::optional<OpenSegment> open_;
   TransactionScanner scanner_{0};
+  StreamClock clock_;
   std::string held_;  // an incomplete transaction, which may belong to the next segment
   bool base_lost_ = false, malformed_ = false;
 };

@@ -1,10 +1,12 @@
 #include "node/archive/spool.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <utility>
 #include <vector>
 
 #include "common/base/first_error.h"
+#include "common/fs/spare_room.h"
 
 namespace holdfast::node {
 
@@ -76,6 +78,13 @@ Result<> Spool::report_waiting_files() {
   return {};
 }
 
+uint64_t Spool::room() const {
+  constexpr uint64_t kLeastRoom = uint64_t{8}
+                                  << 20;  // While uploads work, a nearly full disk need not stop the backup.
+  const auto space = fs_.space(directory_);
+  return space ? std::max(spare_bytes(*space), kLeastRoom) : UINT64_MAX;
+}
+
 Result<> Spool::add_to_segment(std::string_view bytes) {
   if (!segment_writer_) {
     if (auto created = create(segment_); !created) return created;
@@ -110,6 +119,9 @@ Result<> Spool::add_to_base(std::string_view bytes) {
     if (auto created = create(base_); !created) return created;
     base_checksum_.emplace();
   }
+  base_.size += bytes.size();
+  if (base_.size > room())
+    return fail("The disk of {} needs free space for twice the size of the RDB file", directory_);
   base_checksum_->add(bytes);
   if (auto written = base_.file->append(bytes); !written) return written;
   base_.unsynced += bytes.size();
@@ -136,7 +148,7 @@ void Spool::discard_base() {
 Result<> Spool::create(Unfinished& unfinished) {
   auto file = fs_.open(unfinished.path, FileSystem::Mode::create);
   if (!file) return std::unexpected(file.error());
-  unfinished.file = *std::move(file);
+  unfinished = {unfinished.path, *std::move(file)};
   return {};
 }
 

@@ -35,6 +35,10 @@ class Spool {
   Result<> open();
   const std::optional<Recording>& recording() const { return recording_; }  // the saved one
 
+  // Returns how many bytes the spool may hold, given its disk. It takes at most half of the room that it finds, because a
+  // node on the same disk needs room to rewrite its AOF.
+  uint64_t room() const;
+
   Result<> add_to_segment(std::string_view bytes);
   // `after` includes the segment.
   Result<> complete_segment(const archive::SegmentName& name, std::span<const archive::IndexEntry> index,
@@ -49,7 +53,7 @@ class Spool {
   struct Unfinished {
     std::string path;
     std::unique_ptr<File> file{};
-    uint64_t unsynced = 0;
+    uint64_t size = 0, unsynced = 0;
   };
 
   Result<> report_waiting_files();

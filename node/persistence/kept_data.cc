@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "common/fs/spare_room.h"
 #include "common/log/log.h"
 #include "node/snapshot/snapshot.h"
 
@@ -18,8 +19,7 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr size_t kStampLength = 15;           // 20261231-235959
-constexpr uint64_t kReserve = 1'000'000'000;  // bytes of disk to leave to the node's own files; 5 % of a small disk
+constexpr size_t kStampLength = 15;  // 20261231-235959
 constexpr size_t kCopyBytes = 1024 * 1024;
 
 std::string stamp(WallTime time) {
@@ -155,7 +155,7 @@ Result<> KeptData::make_room(uint64_t bytes) {
   std::vector<Entry> all = entries();
   uint64_t room = space->available;
   for (const Entry& entry : all) room += entry.bytes;
-  const uint64_t wanted = bytes + std::min(kReserve, space->total / 20);
+  const uint64_t wanted = bytes + reserved_bytes(*space);
   if (room < wanted) {
     return fail("{} MB may be needed, and {} MB are left on the disk", bytes >> 20, space->available >> 20);
   }

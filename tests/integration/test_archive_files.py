@@ -1,6 +1,7 @@
 """An archive's files over time: daily bases, retention, lost files, and the files of each format version."""
 
 import json
+import os
 import pathlib
 import tarfile
 
@@ -10,7 +11,7 @@ import tiers
 from archive import SOURCE, Archiver, digest_of, next_second
 from harness import Workspace, poll
 from released_files import HERE
-from s3_server import S3Server
+from s3_server import S3Server, rclone_program
 from wrong_clock import WrongClock
 
 pytestmark = [pytest.mark.ours, pytest.mark.ci]
@@ -72,3 +73,27 @@ def test_the_archiver_replaces_a_base_that_the_store_has_lost(space: Workspace) 
     second = next_second()
     archiver.finish(second)
     assert archiver.restored_digest(second) == digest_of(node)
+
+
+def test_retention_makes_room_in_a_store_that_refuses_uploads(space: Workspace) -> None:
+    node, clock, programs = space.node("node", SOURCE), WrongClock(space), space.subfolder("programs")
+    archiver = Archiver(space, nodes=[node], location=f":local:{space.subfolder('store')}")
+    archiver.environment |= clock.env
+    clock.set_ahead(-3 * DAY)
+    archiver.start().finish(old := next_second() - 3 * DAY)
+    clock.set_ahead(0)
+    (archiver.spool / "recording").unlink()
+    archiver.start().finish(new := next_second())
+
+    (programs / "rclone").write_text(f'#!/bin/sh\ncase "$*" in *" copy "*) exit 1;; esac\nexec {rclone_program()} "$@"\n')
+    (programs / "rclone").chmod(0o755)
+    archiver.environment["PATH"] = f"{programs}:{os.environ['PATH']}"
+    archiver.start()
+    node.pipeline([("FLUSHALL",)])
+    poll(lambda: archiver.metric("upload_failures_total"), 60, "an upload fails")
+    archiver.kill()
+    archiver.start("--archive-keep-days", 1)
+    poll(lambda: old not in archiver.listed_seconds(), 60, "the old period has been deleted")
+    assert archiver.metric("spool_bytes") > 0
+    poll(lambda: archiver.metric("newest_timestamp_seconds") >= new, 60, "the metric has the store's newest second")
+    archiver.kill()

@@ -11,6 +11,7 @@
 #include "common/base/first_error.h"
 #include "common/base/text.h"
 #include "common/fs/file_system.h"
+#include "common/fs/spare_room.h"
 
 namespace holdfast::archive {
 
@@ -90,6 +91,10 @@ class DirectoryStore final : public Store {
   Result<> copy(const std::string& from, const std::string& to) {
     const auto source = fs_.open(from, FileSystem::Mode::read);
     if (!source) return std::unexpected(source.error());
+    // The directory may be on a member's disk.
+    const auto space = fs_.space(directory_of(to));
+    if (space && (*source)->size().value_or(0) > spare_bytes(*space))
+      return fail("The disk of {} is nearly full", root_);
     const auto target = fs_.open(to, FileSystem::Mode::create);
     if (!target) return std::unexpected(target.error());
     std::string buffer(size_t{1} << 20, '\0');

@@ -20,6 +20,7 @@ constexpr Millis kArchiverTick{50};
 constexpr Millis kSurveyWhileFollowing{500}, kSurveyWhileSearching{100};
 constexpr Seconds kQuietSearch{10};  // Failovers and starts end within this time, and need no warning.
 constexpr Seconds kTimeToStop{10};
+constexpr archive::Second kFarBehind = 30, kCaughtUp = 5;
 
 // Identifies a group that has no ID, such as one of Redis servers, by what the config file says about it.
 std::string owner_from(const ArchiveOptions& options) {
@@ -52,7 +53,8 @@ Archiver::Archiver(boost::asio::io_context& io, const Clock& clock, FileSystem& 
       spool_(fs, spool_directory_, [this](const SpooledFile& file) { uploader_.add(file); }),
       recorder_(spool_, {}),
       chooser_(!options.nodes.empty()),
-      survey_(io, clock, options, logins, options.tls.replication ? &encryption : nullptr, chooser_),
+      survey_(io, clock, options, logins, options.tls.replication ? &encryption : nullptr, chooser_,
+              [this](const HistoryPosition& reported) { recorder_.observe(reported, second()); }),
       timer_(io),
       followed_(clock.now()) {}
 
@@ -107,6 +109,12 @@ void Archiver::every_second(const Uploader::Status& uploads) {
                  options_.to);
     recorder_.forget_base();
   }
+  const bool behind = recorder_.lag(second()) >= (behind_ ? kCaughtUp : kFarBehind);
+  if (behind && !behind_)
+    log::warning(
+        "The archiver is {} seconds behind the group, because its link, CPU or disk is too slow for the writes.",
+        recorder_.lag(second()));
+  behind_ = behind;
   if (options_.http_port != 0) publish_metrics(uploads);
 }
 
@@ -115,19 +123,20 @@ void Archiver::watch_stream(const Uploader::Status& uploads) {
   if (stream_link_->phase() != SourceLink::Phase::stream) return;
   followed_ = clock_.now();
   if (auto ticked = recorder_.tick(second()); !ticked) return leave(ticked.error().text);
-  if (uploads.waiting_segment_bytes >= options_.spool_limit) return leave("the spool is full");
+  if (uploads.waiting_segment_bytes >= spool_limit()) return leave("the spool is full");
   if (chooser_.should_leave(stream_link_->node(), recorder_.position(second()).value(), clock_.now())) {
     leave("it is no longer the best node to follow");
   }
 }
 
 void Archiver::find_source(const Uploader::Status& uploads) {
-  if (uploads.waiting_segment_bytes >= options_.spool_limit) {
-    return warn_once("The spool has reached archive-spool-limit. Nothing more is archived until uploads work again.");
+  if (uploads.waiting_segment_bytes >= spool_limit()) {
+    return warn_once(
+        "The spool has reached archive-spool-limit, or half of the room on its disk. Nothing more is archived until uploads work again.");
   }
   if (recorder_.rests(second())) return;
   if (const auto choice = chooser_.choose(recorder_.position(second()), clock_.now())) {
-    if (choice->continues || uploads.waiting_bytes < options_.spool_limit) return follow(*choice);
+    if (choice->continues || uploads.waiting_bytes < spool_limit()) return follow(*choice);
     warn_once("The spool has no room for a full sync. Nothing more is archived until uploads work again.");
   } else if (clock_.now() - followed_ >= kQuietSearch && !chooser_.has_candidate(clock_.now())) {
     warn_once(fmt::format("There is no node to follow, so nothing is being archived ({}).", survey_.describe()));
@@ -193,7 +202,7 @@ void Archiver::watch_base(const Uploader::Status& uploads) {
     return;
   }
   if (!recorder_.wants_base(second()) || !chooser_.may_full_sync(clock_.now())) return;
-  if (uploads.waiting_bytes >= options_.spool_limit) return;
+  if (uploads.waiting_bytes >= spool_limit()) return;
   HandshakeSettings settings;
   settings.payload_only = true;
   base_link_ =

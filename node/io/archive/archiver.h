@@ -2,6 +2,7 @@
 // Executor thread only.
 #pragma once
 
+#include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <memory>
 #include <optional>
@@ -27,6 +28,7 @@ class Archiver {
 
  private:
   archive::Second second() const { return to_unix_ms(clock_.wall_now()) / 1000; }
+  uint64_t spool_limit() const { return std::min(options_.spool_limit, spool_.room()); }
   void tick();
   void every_second(const Uploader::Status& uploads);
   void watch_stream(const Uploader::Status& uploads);
@@ -53,6 +55,7 @@ class Archiver {
   std::unique_ptr<SourceLink> stream_link_, base_link_;
   archive::Second full_sync_began_ = 0;
   uint64_t full_syncs_ = 0;
+  bool behind_ = false;
   std::unique_ptr<http::Server> http_;
   net::Timer timer_;
   Instant next_second_{}, followed_{};

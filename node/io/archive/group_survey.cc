@@ -28,8 +28,15 @@ std::optional<Endpoint> endpoint_in(const resp::Reply& fields) {
 }  // namespace
 
 GroupSurvey::GroupSurvey(boost::asio::io_context& io, const Clock& clock, const ArchiveOptions& options,
-                         const ArchiveLogins& logins, net::Encryption* encryption, SourceChooser& chooser)
-    : io_(io), clock_(clock), options_(options), logins_(logins), encryption_(encryption), chooser_(chooser) {
+                         const ArchiveLogins& logins, net::Encryption* encryption, SourceChooser& chooser,
+                         OnOffset on_offset)
+    : io_(io),
+      clock_(clock),
+      options_(options),
+      logins_(logins),
+      encryption_(encryption),
+      chooser_(chooser),
+      on_offset_(std::move(on_offset)) {
   for (const Endpoint& sentinel : options.sentinels) peers_[{Kind::sentinel, sentinel}];
   for (const Endpoint& node : options.nodes) peers_[{Kind::node, node}];
 }
@@ -105,6 +112,7 @@ void GroupSurvey::take_info(const Endpoint& node, Peer& peer, const resp::Reply&
     peer.state = report->link_up ? "a replica" : "a replica whose link is down";
   }
   chooser_.report(node, *report, clock_.now());
+  on_offset_({report->history.branch(), report->history.offset});
 }
 
 // While no sentinel replies, the last view stays in force.

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <boost/asio/io_context.hpp>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -19,8 +20,10 @@ namespace holdfast::node {
 
 class GroupSurvey final : private net::RespLink::Handler {
  public:
+  using OnOffset = std::function<void(const HistoryPosition& reported)>;
+
   GroupSurvey(boost::asio::io_context& io, const Clock& clock, const ArchiveOptions& options,
-              const ArchiveLogins& logins, net::Encryption* encryption, SourceChooser& chooser);
+              const ArchiveLogins& logins, net::Encryption* encryption, SourceChooser& chooser, OnOffset on_offset);
   ~GroupSurvey() override;
   GroupSurvey(const GroupSurvey&) = delete;
   GroupSurvey& operator=(const GroupSurvey&) = delete;
@@ -62,6 +65,7 @@ class GroupSurvey final : private net::RespLink::Handler {
   const ArchiveLogins& logins_;
   net::Encryption* const encryption_;
   SourceChooser& chooser_;
+  const OnOffset on_offset_;
   std::map<Key, Peer> peers_;
   std::map<Endpoint, View> views_;
 };

@@ -42,10 +42,8 @@ void Uploader::add(const SpooledFile& file) {
 }
 
 Result<> Uploader::start(const std::optional<Recording>& recording) {
-  if (recording && urgent_.empty()) {
-    period_ = recording->period;
-    status_.newest = recording->end;
-  }
+  if (recording) period_ = recording->period;
+  if (recording && urgent_.empty()) status_.newest = recording->end;
   for (Queue* queue : {&urgent_, &later_bases_}) {
     auto thread = process::start_thread([this, queue] {
       process::name_thread(queue == &urgent_ ? "upload" : "retention");
@@ -116,7 +114,7 @@ Result<> Uploader::upload_some(Queue& queue, archive::Store& store) {
     --status_.waiting_files;
     status_.waiting_bytes -= file.file.size;
     if (!file.end) continue;
-    if (period_ && *period_ != file.period) {
+    if (period_ && period_->started < file.period.started) {
       ::rmdir(join_path(settings_.spool_directory, archive::text_of(*period_)).c_str());
     }
     status_.waiting_segment_bytes -= file.file.size;
@@ -135,8 +133,14 @@ Result<> Uploader::maintain(archive::Store& store) {
   const auto files = store.list();
   if (!files) return std::unexpected(files.error());
   const archive::Catalog catalog(*files, period.group);
-  const auto has_newest = [&](const archive::Span& span) { return span.period == period && span.last >= newest; };
-  if (!base_waits && std::ranges::none_of(catalog.spans(), has_newest)) lost_ = true;
+  archive::Second stored = 0;
+  for (const archive::Span& span : catalog.spans()) {
+    if (span.period == period) stored = span.last;
+  }
+  lock.lock();
+  if (status_.newest == 0) status_.newest = stored;  // The archiver has started while files were waiting.
+  lock.unlock();
+  if (!base_waits && stored < newest) lost_ = true;
   if (settings_.keep_days == 0) return {};
   const archive::Second oldest_kept = to_unix_ms(clock_.wall_now()) / 1000 - settings_.keep_days * 86'400;
   const auto expired = expired_files(catalog, {period.owner, settings_.owner}, oldest_kept);

@@ -58,7 +58,7 @@ class Uploader {
   std::condition_variable changed_;
   Queue urgent_, later_bases_;
   Status status_;
-  std::optional<archive::PeriodName> period_;  // of `status_.newest`
+  std::optional<archive::PeriodName> period_;  // of the last uploaded segment, or else of the saved recording
   std::vector<std::thread> threads_;
 };
 

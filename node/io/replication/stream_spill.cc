@@ -8,6 +8,7 @@
 #include <system_error>
 #include <utility>
 
+#include "common/fs/spare_room.h"
 #include "common/memory/usage.h"
 #include "common/process/helper_thread.h"
 
@@ -180,7 +181,7 @@ Result<> StreamSpill::begin_segment(const Job& job) {
     directory = directory_;
   }
   const auto space = files_.space(directory);
-  if (space && space->available < kSegmentBytes + std::min(kReserve, space->total / 20)) {
+  if (space && space->available < kSegmentBytes + reserved_bytes(*space)) {
     return fail("{}: only {} MB are left on the disk", directory, space->available >> 20);
   }
   const std::string path = join_path(directory, name_);

@@ -6,7 +6,7 @@
 //
 // Chunks are appended to segments of 64 MB. A segment is unlinked as soon as it is created, so a node that exits or is
 // killed leaves no files; its space is freed when all its chunks are unneeded. Creating a segment requires free space
-// on the folder's file system: see kReserve. Segments are never synced, as the next process has no use for them.
+// on the folder's file system: see reserved_bytes(). Segments are never synced, as the next process has no use for them.
 //
 // Executor thread, except for the thread itself. The backlog must live until stop() or the destructor is called, and
 // must not use this after its destruction.
@@ -30,9 +30,6 @@ namespace holdfast::node {
 
 class StreamSpill final : public SpillStore {
  public:
-  // Bytes to leave free on the folder's file system for other writers; on small file systems, a twentieth.
-  static constexpr uint64_t kReserve = 1024ull * 1024 * 1024;
-
   struct Events {
     std::function<void()> arrived;                                // chunks were read: readers may continue
     std::function<void(const std::string& reason)> write_failed;  // at the first of consecutive failures

@@ -19,6 +19,7 @@ void ModelArchiver::step(archive::Second now) {
       chooser_.forget(ModelGroup::address(node));
     } else if (world_.chance(0.7)) {
       chooser_.report(ModelGroup::address(node), group_.report(node), world_.now());
+      recorder_.observe({group_.nodes()[node].id, group_.nodes()[node].offset()}, now);
     }
   }
   if (link_) {
@@ -54,6 +55,8 @@ Result<> ModelArchiver::receive(archive::Second now) {
   const ModelNode& node = group_.nodes()[link_->node];
   if (node.connections != link_->connection) return fail("the node has closed it");
   auto bytes = std::string_view(node.stream).substr(static_cast<size_t>(link_->offset));
+  if (world_.chance(slow_ ? 0.02 : 0.005)) slow_ = !slow_;
+  if (slow_) bytes = bytes.substr(0, 10);
   if (world_.chance(0.4)) bytes = bytes.substr(0, world_.random().below(bytes.size() + 1));
   link_->offset += std::ssize(bytes);
   if (auto fed = bytes.empty() ? recorder_.tick(now) : recorder_.feed(bytes, now); !fed) return fed;

@@ -39,6 +39,7 @@ class ModelArchiver {
   node::SourceChooser chooser_{false};
   const bool opened_;
   std::optional<Link> link_;
+  bool slow_ = false;  // The link is slower than the writes.
 };
 
 }  // namespace holdfast::simulation::archiving

@@ -117,9 +117,32 @@ TEST_F(RecorderTest, AClockThatIsSetBackBeginsAnotherPeriod) {
 }
 
 TEST_F(RecorderTest, APausedProcessDoesNotClaimTheTimeThatItMissed) {
-  EXPECT_FALSE(recorder_.tick(2000));
+  EXPECT_TRUE(recorder_.tick(1025));
   EXPECT_THAT(ends_, ElementsAre(1001));
-  EXPECT_TRUE(recorder_.position(2000));
+  now_ = 1025;
+  run_until(1036);
+  EXPECT_THAT(ends_, ElementsAre(1001, 1035));
+}
+
+TEST_F(RecorderTest, AnArchiverThatIsBehindStoresTheTimesOfTheWrites) {
+  for (Second second = 1; second <= 100; ++second)
+    recorder_.observe({old_id_, 500 + second * std::ssize(write_)}, 1000 + second);
+  ASSERT_TRUE(recorder_.tick(1100));
+  EXPECT_THAT(ends_, ElementsAre());
+  std::string writes;
+  for (int i = 0; i < 25; ++i) writes += write_;
+  ASSERT_TRUE(recorder_.feed(writes, 1100));
+  EXPECT_EQ(recorder_.lag(1100), 74);
+  ASSERT_TRUE(recorder_.disconnect(1100));
+  EXPECT_THAT(ends_, ElementsAre(1010, 1020, 1027));
+}
+
+TEST_F(RecorderTest, ABaseLeavesHalfOfTheRoomOnTheDisk) {
+  fs_.set_capacity(100 << 20);
+  const std::string megabyte(1 << 20, 'x');
+  int accepted = 0;
+  while (spool_.add_to_base(megabyte)) ++accepted;
+  EXPECT_THAT(accepted, testing::AllOf(testing::Gt(40), testing::Le(50)));
 }
 
 }  // namespace
