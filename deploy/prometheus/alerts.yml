@@ -276,13 +276,22 @@ groups:
 
       # The archiver reports to the nodes, which still show its last report when it is dead. A node without group-name counts
       # only while it is up, because it misses the reports otherwise. Redis and Valkey take no reports, so the archiver's own
-      # metric counts too, for as long as it is a scrape target.
+      # metric counts too, for as long as it is a scrape target. A time in the future would hide a dead archiver, so it counts as 0.
       - record: holdfast:backup_archived_until_timestamp_seconds
         expr: >
-          max by (master_name) (last_over_time(holdfast_backup_archived_until_timestamp_seconds{master_name!=""}[7d]))
+          max by (master_name) (
+            last_over_time(holdfast_backup_archived_until_timestamp_seconds{master_name!=""}[7d]) <= time() + 60
+            or 0 * last_over_time(holdfast_backup_archived_until_timestamp_seconds{master_name!=""}[7d])
+          )
           or on (master_name) (
-            (max by (instance) (last_over_time(holdfast_backup_archived_until_timestamp_seconds{master_name=""}[7d])) and on (instance) up == 1)
-            or max by (master_name, instance) (last_over_time(holdfast_archive_newest_timestamp_seconds[7d]) and on (job, instance) up)
+            max by (instance) (
+              last_over_time(holdfast_backup_archived_until_timestamp_seconds{master_name=""}[7d]) <= time() + 60
+              or 0 * last_over_time(holdfast_backup_archived_until_timestamp_seconds{master_name=""}[7d])
+            ) and on (instance) up == 1
+            or max by (master_name, instance) (
+              (last_over_time(holdfast_archive_newest_timestamp_seconds[7d]) <= time() + 60 or 0 * last_over_time(holdfast_archive_newest_timestamp_seconds[7d]))
+              and on (job, instance) up
+            )
           )
 
       # The value is 0 until the first upload, and -1 after REPLCONF BACKUP NONE.
@@ -293,7 +302,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The archive of {{ or $labels.master_name $labels.instance }} is {{ if $value }}{{ $value | humanizeDuration }} behind{{ else }}still empty{{ end }}"
+          summary: "The archive of {{ or $labels.master_name $labels.instance }} is {{ if $value }}{{ $value | humanizeDuration }} behind{{ else }}still empty, or dated in the future{{ end }}"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastarchivestale"
 
       - alert: HoldfastClientsNearlyFull

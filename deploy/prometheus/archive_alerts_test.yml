@@ -63,7 +63,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, master_name: empty}
             exp_annotations:
-              summary: "The archive of empty is still empty"
+              summary: "The archive of empty is still empty, or dated in the future"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastarchivestale"
 
   - interval: 1m
@@ -88,4 +88,33 @@ tests:
           - exp_labels: {severity: warning, instance: r1}
             exp_annotations:
               summary: "The archive of r1 is 19m 0s behind"
+              runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastarchivestale"
+
+  - interval: 1m
+    input_series:
+      # A host died while its clock was two hours ahead. Its node's last value must not hide that the archiver died with it.
+      - series: 'holdfast_backup_archived_until_timestamp_seconds{instance="a1", master_name="dead"}'
+        values: "_ 7260 stale"
+      - series: 'holdfast_backup_archived_until_timestamp_seconds{instance="a2", master_name="dead"}'
+        values: "_ 60x30"
+      # These archivers follow Redis with such a clock. The first dies, and the clock of the second is corrected.
+      - series: 'holdfast_archive_newest_timestamp_seconds{job="holdfast", instance="r1"}'
+        values: "_ 7260 stale"
+      - series: 'up{job="holdfast", instance="r1"}'
+        values: "1 1 0x30"
+      - series: 'holdfast_archive_newest_timestamp_seconds{job="holdfast", instance="r2"}'
+        values: "_ 7260 120+60x30"
+      - series: 'up{job="holdfast", instance="r2"}'
+        values: "1x30"
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: HoldfastArchiveStale
+        exp_alerts:
+          - exp_labels: {severity: warning, master_name: dead}
+            exp_annotations:
+              summary: "The archive of dead is 19m 0s behind"
+              runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastarchivestale"
+          - exp_labels: {severity: warning, instance: r1}
+            exp_annotations:
+              summary: "The archive of r1 is still empty, or dated in the future"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastarchivestale"

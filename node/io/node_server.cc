@@ -414,6 +414,7 @@ void NodeServer::configure_parts() {
   replication.file_passwords = &masterauth_file_.passwords();
   sites_.configure();
   replication_.set_bound_addresses(options_.bind);
+  replication_.set_max_memory(options_.maxmemory.bytes);
   replication_.configure(replication);
   migration_.use_encryption(options_.tls.cluster ? &tls_ : nullptr);
   if (cluster_ != nullptr) cluster_->configure();

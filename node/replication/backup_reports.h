@@ -20,7 +20,10 @@ class BackupReports {
   // `words` are OK, FAILED, ARCHIVED <Unix time in ms>, or NONE if backups are no longer expected.
   ProtocolReply report(std::span<const std::string_view> words, int64_t now_unix_ms);
   // Returns the lines for INFO, which has none before the first report.
-  std::string info() const;
+  std::string info(int64_t now_unix_ms) const;
+  // Returns the effective size of the backlog. An archiver that restarts or loses its source would otherwise need a full
+  // sync, and leave a gap. The backlog counts toward maxmemory (0: none), so it gets only a small share of that.
+  uint64_t backlog_size(uint64_t configured_bytes, uint64_t max_memory_bytes) const;
 
  private:
   struct Times {

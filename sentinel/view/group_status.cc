@@ -43,18 +43,23 @@ std::vector<std::string> notes_of(const MonitoredPrimaryFacts& group, const Grou
 }
 
 // A node forgets the reports when it restarts, and the archiver may not reach every node, so the newest report counts.
+// A node ignores a report from its future, but its clock may be as wrong as that of an archiver on the same host.
 std::optional<ArchiveStatus> archive_of(const GroupStatus& status, int64_t now_unix_ms) {
   constexpr Seconds kStale{15 * 60};  // HoldfastArchiveStale has the same limit.
+  constexpr int64_t kClockToleranceMs = 60'000;
   std::optional<int64_t> until;
   for (const MemberRow& member : status.members) {
-    if (!member.is_spare && member.condition != nullptr)
-      until = std::max(until, member.condition->archived_until_unix_ms);
+    if (member.is_spare || member.condition == nullptr) continue;
+    std::optional<int64_t> reported = member.condition->archived_until_unix_ms;
+    if (reported > now_unix_ms + kClockToleranceMs) reported = 0;
+    until = std::max(until, reported);
   }
   if (!until) return std::nullopt;
   if (*until == 0) {
-    return ArchiveStatus{.is_stale = true,
-                         .summary = "The archiver has stored nothing yet, so no data can be restored from the archive.",
-                         .next_step = "If this lasts longer than a first upload, check the archiver's log."};
+    return ArchiveStatus{
+        .is_stale = true,
+        .summary = "The archiver has stored nothing yet, or only seconds that are dated in the future.",
+        .next_step = "If this lasts longer than a first upload, check the archiver's log and its clock."};
   }
   const Seconds age{std::max<int64_t>(now_unix_ms - *until, 0) / 1000};
   ArchiveStatus archive{.until_unix_ms = *until, .age = age, .is_stale = age > kStale};
@@ -63,8 +68,8 @@ std::optional<ArchiveStatus> archive_of(const GroupStatus& status, int64_t now_u
                                 archive.is_stale ? ", so later writes cannot be restored" : "");
   if (archive.is_stale) {
     archive.next_step =
-        "Check that the archiver is running, and look for the cause in its log. If you have stopped archiving, send "
-        "`REPLCONF BACKUP NONE` to each node.";
+        "Check that the archiver is running and that its clock is right, and look for the cause in its log. If you have "
+        "stopped archiving, send `REPLCONF BACKUP NONE` to each node.";
   }
   return archive;
 }

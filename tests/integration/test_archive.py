@@ -73,6 +73,24 @@ def test_a_huge_value_does_not_pass_through_the_archivers_memory(space: Workspac
     assert sanitized() or archiver.peak_memory() < 64 << 20
 
 
+def test_the_default_backlog_covers_a_restart_of_the_archiver(space: Workspace) -> None:
+    node = space.node("node", SOURCE)
+    archiver = Archiver(space, nodes=[node]).start()
+    archived_state(archiver, node)
+    poll(lambda: "backup_archived_until_ms" in node.info("replication"), 30, "the archiver reports")
+    archiver.kill()
+    node.pipeline([("SET", "large", random.randbytes(10_000))] * 800)
+    archiver.start()
+    second, digest = archived_state(archiver, node)
+    assert archiver.metric("full_syncs_total") == 0 and archiver.restored_digest(second) == digest
+    memory = node.info("memory")
+    assert memory["mem_replication_backlog"] == memory["mem_total_replication_buffers"] > 8_000_000
+    archiver.stop()
+    poll(lambda: node.info("replication")["connected_observers"] == 0, 30, "the archiver is gone")
+    node.cli("REPLCONF", "BACKUP", "NONE")
+    assert node.info("memory")["mem_replication_backlog"] < 2 << 20
+
+
 @pytest.mark.parametrize("kills", [10, tiers.long(200)])
 def test_kills_damage_nothing_and_wait_never_counts_the_archiver(space: Workspace, kills: int) -> None:
     node = space.node("node", SOURCE + "repl-backlog-size 64mb\n")

@@ -90,6 +90,7 @@ def test_the_spool_bridges_an_outage_of_the_store(space: Workspace, node: Server
 
 @pytest.mark.long
 def test_at_the_spool_limit_the_archiver_disconnects_until_the_store_returns(space: Workspace, node: Server, s3: S3Server) -> None:
+    node.cli("CONFIG", "SET", "maxmemory", "128mb")  # This limits the backlog to 4 MB.
     archiver = Archiver(space, nodes=[node], s3=s3, conf="archive-spool-limit 4mb\n").start()
     before = archived_state(archiver, node)
     s3.process.stop()

@@ -53,13 +53,24 @@ def test_the_node_exports_the_newest_archived_second(space: Workspace) -> None:
         return [float(value) for value in found]
 
     assert "backup_archived_until_ms" not in node.info("replication")
-    for reported, shown in ((0, 0), (1_800_000_000_500, 1_800_000_000_500), (1000, 1_800_000_000_500)):
+    past, future = 1_700_000_000_500, int(time.time() + 7200) * 1000
+    for reported, shown in ((future, 0), (0, 0), (past, past), (1000, past), (future, past)):
         assert node.cli("REPLCONF", "BACKUP", "ARCHIVED", str(reported)) == "OK\n"
         assert node.info("replication")["backup_archived_until_ms"] == shown
         poll(lambda shown=shown: exported() == [shown / 1000], 10, "the report is exported")
     assert node.cli("REPLCONF", "BACKUP", "NONE") == "OK\n"
     assert "backup_archived_until_ms" not in node.info("replication")
     poll(lambda: exported() == [-1], 10, "the alert learns that no archive is expected")
+
+
+def test_the_backlog_is_larger_while_an_archiver_reports(space: Workspace) -> None:
+    node = space.node("node", CONF + "maxmemory 256mb\n")
+    for command, megabytes in (("REPLCONF BACKUP OK", 1), ("REPLCONF BACKUP ARCHIVED 0", 8), ("CONFIG SET maxmemory 0", 64),
+                               ("CONFIG SET repl-backlog-size 100mb", 100), ("CONFIG SET repl-backlog-size 2mb", 64),
+                               ("CONFIG SET maxmemory 128mb", 4), ("REPLCONF BACKUP NONE", 2), ("REPLCONF BACKUP ARCHIVED 0", 4)):
+        assert node.cli(*command.split()) == "OK\n"
+        assert node.info("replication")["repl_backlog_size"] == megabytes << 20, command
+    assert node.cli("CONFIG", "GET", "repl-backlog-size").split()[1] == str(2 << 20)
 
 
 def test_the_node_exports_the_results(space: Workspace) -> None:

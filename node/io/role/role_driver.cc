@@ -48,9 +48,15 @@ RoleDriver::RoleDriver(boost::asio::io_context& io, const Clock& clock, RandomSo
 
 void RoleDriver::configure(const ReplicationConfig& config) {
   config_ = config;
-  stream_.set_backlog_size(config.backlog_size_bytes);
+  configured_backlog_bytes_ = config.backlog_size_bytes;
+  resize_backlog();
   sender_.settings_changed();
   role_.configure();
+}
+
+void RoleDriver::resize_backlog() {
+  config_.backlog_size_bytes = backups_.backlog_size(configured_backlog_bytes_, max_memory_bytes_);
+  stream_.set_backlog_size(config_.backlog_size_bytes);
 }
 
 void RoleDriver::end_turn(Nanos took) {
@@ -101,8 +107,11 @@ ProtocolReply RoleDriver::replconf(server::Session& session, std::span<const std
     peers_[session.id] = &session;
     return role_.greeted(requester_of(session), argv[2]);
   }
-  if (argv.size() >= 3 && iequals(argv[1], "backup"))
-    return backups_.report(argv.subspan(2), to_unix_ms(clock_.wall_now()));
+  if (argv.size() >= 3 && iequals(argv[1], "backup")) {
+    const ProtocolReply reply = backups_.report(argv.subspan(2), to_unix_ms(clock_.wall_now()));
+    resize_backlog();
+    return reply;
+  }
   const ProtocolReply reply = sender_.replconf(session, argv);
   role_.replconf_received();
   return reply;
@@ -167,7 +176,7 @@ std::string RoleDriver::info() const {
   return replication_info(stream_, config_, replica_facts(), sender_.rows(), sender_.good(), role_.failover_state()) +
          fmt::format("connected_observers:{}\r\nrepl_required_modules:{}\r\n", sender_.observers(),
                      sender_.required_modules()) +
-         role_.info() + backups_.info();
+         role_.info() + backups_.info(to_unix_ms(clock_.wall_now()));
 }
 
 ReplicationMemory RoleDriver::memory() const {

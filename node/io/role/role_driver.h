@@ -39,7 +39,8 @@ class RoleDriver final : public Replication, private RoleLinks {
   void configure(const ReplicationConfig& config);
   const ReplicationConfig& config() const { return config_; }
   void set_bound_addresses(std::vector<std::string> bind) { bind_ = std::move(bind); }
-  void end_turn(Nanos took = Nanos(0));              // call at the end of each turn of the event loop
+  void set_max_memory(uint64_t bytes) { max_memory_bytes_ = bytes; }  // takes effect in configure()
+  void end_turn(Nanos took = Nanos(0));                               // call at the end of each turn of the event loop
   void save_ended() { sender_.settings_changed(); }  // another snapshot has ended, so full syncs can start
   void pause_ended() { link_.pause_ended(); }        // continues the primary's stream after CLIENT PAUSE
 
@@ -63,6 +64,8 @@ class RoleDriver final : public Replication, private RoleLinks {
   ReplicationMemory memory() const override;
 
  private:
+  void resize_backlog();
+
   // --- RoleLinks.
   Link link() const override { return {link_.state(), link_.loading(), link_.halted(), link_.machine().last_io()}; }
   void start_link(const Endpoint& primary) override;
@@ -93,7 +96,9 @@ class RoleDriver final : public Replication, private RoleLinks {
   boost::asio::io_context& io_;
   const Clock& clock_;
   RandomSource& random_;
-  ReplicationConfig config_;
+  ReplicationConfig config_;  // with the effective size of the backlog
+  uint64_t configured_backlog_bytes_ = config_.backlog_size_bytes;
+  uint64_t max_memory_bytes_ = 0;
   std::vector<std::string> bind_{"*", "::*"};
   ReplicationStats stats_;
   UnappliedCommands unapplied_;

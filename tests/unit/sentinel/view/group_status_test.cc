@@ -63,8 +63,10 @@ TEST(ArchiveStatus, ShowsTheNewestReportAndNeverAffectsTheHealth) {
   group.condition(1).archived_until_unix_ms = 100'000;
   EXPECT_FALSE(archive().is_stale);
   EXPECT_EQ(archive().next_step, "");
-  group.condition(2).archived_until_unix_ms = INT64_MAX;  // The archiver's clock is ahead.
+  group.condition(2).archived_until_unix_ms = 1'060'000;  // The archiver's clock is a minute ahead.
   EXPECT_EQ(archive().summary, "The newest archived second is 0 s old.");
+  group.condition(2).archived_until_unix_ms = INT64_MAX;  // The node's clock is as wrong as the archiver's.
+  EXPECT_EQ(archive().until_unix_ms, 100'000);
 }
 
 TEST(Headline, NoHostMayStopUntilTheLastOneIsFullyBack) {
