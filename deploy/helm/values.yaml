@@ -125,8 +125,7 @@ persistence:
 # The continuous backup, which the pod of the Deployment <name>-archive makes.
 backup:
   # Where to store it: an rclone remote, such as store:backups/shop, or a path, such as /archive, at which existingClaim is
-  # mounted. Turning this on or off restarts the members, because it gives them a larger repl-backlog-size: 1/32 of their memory
-  # limit, up to 64 MB, which counts toward maxmemory.
+  # mounted.
   to: ""
   # Any second of these days can be restored. With 0, nothing is ever deleted.
   keepDays: 7

@@ -127,12 +127,6 @@ void check_archived_group(const ArchiveFacts& facts, const Service& archiver, Ar
         fmt::format("The sentinels monitor no group named {}, so nothing would be archived. Name it with --group.",
                     archiver.group()));
   }
-  static constexpr uint64_t kDefaultBacklog = 1 << 20;
-  if (std::ranges::any_of(facts.nodes, [](const Probe& node) { return backlog_size(node) == kDefaultBacklog; })) {
-    plan.advice.emplace_back(
-        "If the archiver misses over 1 MB of writes, as in a restart, the archive has a gap. To allow more, set repl-backlog-size\n"
-        "on every member, for example to 64mb. That counts toward maxmemory.");
-  }
 }
 
 }  // namespace

@@ -26,7 +26,7 @@ struct ArchiveFacts {
   std::string drop_in;                      // the contents of the file that drop_in_of() names
 
   bool is_on_member = false;
-  std::vector<Probe> sentinels, nodes;
+  std::vector<Probe> sentinels;
 };
 
 struct ArchivePlan {

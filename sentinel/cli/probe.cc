@@ -113,15 +113,6 @@ bool predates_view(const Probe& sentinel) {
 
 bool lacks_group(const Probe& sentinel) { return sentinel.detail.contains("No such master"); }
 
-std::optional<uint64_t> backlog_size(const Probe& node) {
-  if (node.fault != Fault::none) return std::nullopt;
-  constexpr std::string_view kField = "repl_backlog_size:";
-  for (const std::string_view line : split(node.replies.front().text, '\n')) {
-    if (line.starts_with(kField)) return parse_uint64(trim(line.substr(kField.size())));
-  }
-  return std::nullopt;
-}
-
 bool is_strict(const Probe& node) {
   return node.fault == Fault::none && node.replies[0].text.contains("strict_state:");
 }

@@ -52,7 +52,6 @@ std::optional<Json> view_of(const Probe& sentinel);
 bool predates_view(const Probe& sentinel);  // It runs Holdfast 0.5.0 or earlier.
 bool lacks_group(const Probe& sentinel);
 bool is_strict(const Probe& node);
-std::optional<uint64_t> backlog_size(const Probe& node);
 // Returns the password hashes of the applications' user, or nothing if the node has not shown such a user.
 std::optional<std::vector<std::string>> app_hashes(const Probe& node);
 bool lacks_app_user(const Probe& node);

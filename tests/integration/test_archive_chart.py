@@ -84,15 +84,9 @@ def test_only_the_archiver_has_the_cloud_identity_and_the_secret() -> None:
     assert archiver(render({"backup": REMOTE, "serviceAccount": {"name": "all"}}))["spec"]["serviceAccountName"] == "all"
 
 
-@pytest.mark.parametrize("memory, backlog", [("128Mi", "4mb"), ("1Gi", "32mb"), ("64Gi", "64mb"), (None, "64mb")])
-def test_the_backlog_takes_a_small_share_of_the_memory(memory: str | None, backlog: str) -> None:
-    objects = render({"backup": REMOTE, "node": {"resources": {"limits": {"memory": memory}}}})
-    assert f"repl-backlog-size {backlog}" in objects["ConfigMap", "shop-holdfast"]["data"]["node.conf"].splitlines()
-
-
 def test_a_change_of_the_backup_restarts_only_the_archiver() -> None:
     before, after = render({"backup": REMOTE}), render({"backup": REMOTE | BACKUP["backup"] | {"keepDays": 30}})
-    assert pod_templates(before) == pod_templates(after) and archiver(before) != archiver(after)
+    assert pod_templates(render({})) == pod_templates(before) == pod_templates(after) and archiver(before) != archiver(after)
 
 
 @pytest.mark.parametrize("backup, named", [

@@ -20,12 +20,6 @@ app.kubernetes.io/component: archive
 {{- .Values.backup.spoolSize | default (dig "spec" "resources" "requests" "storage" .Values.persistence.size $claim) -}}
 {{- end }}
 
-{{/* The backlog must cover a restart of the archiver. It counts toward maxmemory, so it gets at most 1/32 of the memory limit. */}}
-{{- define "holdfast.archive.backlog" -}}
-{{- $limit := dig "resources" "limits" "memory" "2Gi" .Values.node -}}
-{{- div (include "holdfast.bytes" $limit) 33554432 | min 64 | max 1 }}mb
-{{- end }}
-
 {{/* The holdfast command in the archiver's pod reads this file too, so no option is passed as a variable. */}}
 {{- define "holdfast.archive.conf" -}}
 archive-to {{ quote .Values.backup.to }}

@@ -54,9 +54,6 @@ isolated-primary-timeout {{ int .Values.downAfterMilliseconds }}
 {{- if dig "resources" "limits" "memory" "" .Values.node }}
 maxmemory {{ if (.Values.sites).name }}55%{{ else }}75%{{ end }}
 {{- end }}
-{{- if (.Values.backup).to }}
-repl-backlog-size {{ include "holdfast.archive.backlog" . }}
-{{- end }}
 {{- if (.Values.sites).leave }}
 site-leave yes
 {{- end }}

@@ -121,7 +121,6 @@ Result<> probe_other_nodes(const Request& request, InitFacts& facts) {
       if (node.fault != Fault::silent) sentinels.push_back({host, Role::sentinel, {host, kSentinelPort}});
     }
     facts.archive.sentinels = client->probe(sentinels);
-    facts.archive.nodes = facts.other_nodes;
     facts.archive.is_on_member = own != request.operands.end();
   }
   if (service.role == Role::node && own != request.operands.end() && facts.units[service.unit].active &&

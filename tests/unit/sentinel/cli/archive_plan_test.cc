@@ -99,11 +99,9 @@ TEST_F(CliArchivePlan, ARemoteMayLeadToADirectoryOrToItself) {
   EXPECT_EQ(plan("d:shop").directory, "");
 }
 
-TEST_F(CliArchivePlan, AsksIfTheSentinelsDoNotKnowTheGroupAndPointsOutTheDefaultBacklog) {
+TEST_F(CliArchivePlan, AsksIfTheSentinelsDoNotKnowTheGroup) {
   facts.sentinels = {{.fault = Fault::rejected, .detail = "ERR No such master with that name"}};
-  facts.nodes = {{.fault = Fault::none, .replies = {{.text = "role:master\r\nrepl_backlog_size:1048576\r\n"}}}};
   EXPECT_THAT(plan("/srv/a").concerns, ElementsAre(HasSubstr("--group")));
-  EXPECT_THAT(plan("/srv/a").advice, ElementsAre(HasSubstr("repl-backlog-size")));
 }
 
 }  // namespace
