@@ -103,9 +103,8 @@ bool AofTranslator::keeps(std::span<const std::string_view> argv) {
   return !(is("ping") && argv.size() == 1) && !is("publish") && !is("spublish") && !is("replconf");
 }
 
-std::optional<int> AofTranslator::flushed_database() const {
-  if (flushed_.size() != 1 || flushed_.contains(kAllDatabases)) return std::nullopt;
-  return *flushed_.begin();
+std::set<int> AofTranslator::flushed_databases() const {
+  return flushed_.contains(kAllDatabases) ? std::set<int>() : flushed_;
 }
 
 }  // namespace holdfast::archive

@@ -1,7 +1,6 @@
 // Turns the replication stream after a base into the commands of an AOF. Pure.
 #pragma once
 
-#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -25,8 +24,8 @@ class AofTranslator {
 
   // From now on, notes what FLUSHALL and FLUSHDB affect.
   void watch_flushes() { flushed_.clear(); }
-  // Returns the database if the flushes since then were all for that one.
-  std::optional<int> flushed_database() const;
+  // Returns the databases that were flushed since then, or none after a FLUSHALL.
+  std::set<int> flushed_databases() const;
 
  private:
   static constexpr int kAllDatabases = -1;

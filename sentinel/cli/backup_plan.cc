@@ -18,10 +18,6 @@ namespace {
 using archive::Second;
 
 constexpr Second kLastSecondOfCalendar = 253'402'300'799;
-// A flush reaches the store after about 2 s, and other writes within about 12 s.
-constexpr Second kFlushDelay = 5, kWriteDelay = 20;
-constexpr Second kIdleDelay = 330;  // An archive that is further behind has no working archiver.
-constexpr Second kClockSkew = 5;
 
 ArchivePlace place_of_archiver(const Service& archiver) {
   const std::string to = archiver.config.value("archive-to");
@@ -199,14 +195,6 @@ Result<std::optional<Second>> parse_restore_time(std::string_view text) {
   const auto zone = read_zone(in);
   if (!zone) return fail("The zone in '{}' must be UTC, or an offset such as +01:00.", printable(text));
   return std::optional<Second>(*local - *zone);
-}
-
-bool awaits_archiver(const archive::Moment& moment, Second newest, Second started, Second now) {
-  if (!moment.at && !moment.before_flush) return false;
-  // The data at a second has the flushes up to the second before.
-  const Second needed = moment.before_flush ? std::min(moment.at.value_or(started), started) + 1 : *moment.at;
-  if (newest >= needed || newest < needed - kIdleDelay || needed > started + kClockSkew) return false;
-  return now < needed + (moment.before_flush ? kFlushDelay : kWriteDelay);
 }
 
 }  // namespace holdfast::sentinel::cli

@@ -36,9 +36,4 @@ bool has_group(std::span<const Service> services, const std::string& group);
 // Reads the value of --at. Returns nothing for "latest".
 Result<std::optional<archive::Second>> parse_restore_time(std::string_view text);
 
-// Returns whether a restore should wait, because the archiver may be about to store the moment that it needs. `newest` is
-// the newest archived second, and `started` is when the command was given.
-bool awaits_archiver(const archive::Moment& moment, archive::Second newest, archive::Second started,
-                     archive::Second now);
-
 }  // namespace holdfast::sentinel::cli

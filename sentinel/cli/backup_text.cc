@@ -13,9 +13,52 @@ namespace {
 constexpr size_t kListedFlushes = 20;
 constexpr size_t kBranchDigits = 12;
 
-struct ArchiveGap {
-  archive::Second first, last;
-};
+std::string spans_text(const ArchiveListing& listing, archive::Second now) {
+  Table table;
+  table.add({{"FROM"}, {"TO"}, {"LENGTH"}, {"BASE"}, {"PERIOD"}});
+  const auto add = [&](archive::Second first, archive::Second last, const std::string& base, const std::string& what) {
+    table.add(
+        {{archive::time_text(first)}, {archive::time_text(last)}, {seconds_words(last - first + 1)}, {base}, {what}});
+  };
+  const archive::Span* newest = listing.newest(now);
+  const std::vector<ArchiveGap> gaps = gaps_between(listing.spans);
+  auto gap = gaps.begin();
+  for (const archive::Span& span : listing.spans) {
+    for (; gap != gaps.end() && gap->last < span.first; ++gap) {
+      add(gap->first, gap->last, "", "gap: cannot be restored");
+    }
+    std::string what = span.period.id;
+    if (newest != nullptr && span.period.owner != newest->period.owner) what += ", of another group";
+    if (is_future(span.last, now)) what += ", dated in the future";
+    add(span.first, span.last, page::size_words(listing.base_size(span.period)), what);
+  }
+  return table.text(false);
+}
+
+std::string flushes_text(std::span<const archive::ListedFlush> flushes, archive::Second now) {
+  if (flushes.empty()) return "";
+  std::string text = "\nFlushes, for --before-flush:\n";
+  const size_t shown = std::min(flushes.size(), kListedFlushes);
+  if (shown < flushes.size()) text += fmt::format("  {} earlier ones, which --json lists\n", flushes.size() - shown);
+  for (const archive::ListedFlush& flush : flushes.last(shown))
+    text += fmt::format("  {}\n", time_and_age(flush.time, now));
+  return text;
+}
+
+}  // namespace
+
+const archive::Span* ArchiveListing::newest(archive::Second now) const {
+  const archive::Span* found = nullptr;
+  for (const archive::Span& span : spans) {
+    if (!is_future(span.last, now) && (found == nullptr || span.last >= found->last)) found = &span;
+  }
+  return found;
+}
+
+uint64_t ArchiveListing::base_size(const archive::PeriodName& period) const {
+  const auto found = base_bytes.find(period);
+  return found == base_bytes.end() ? 0 : found->second;
+}
 
 // Spans overlap if several archivers have recorded the same time.
 std::vector<ArchiveGap> gaps_between(std::span<const archive::Span> spans) {
@@ -35,40 +78,10 @@ std::string seconds_words(archive::Second seconds) {
                       : page::span_words(Seconds(std::min(seconds, kLongest)));
 }
 
-std::string spans_text(std::span<const archive::Span> spans) {
-  Table table;
-  table.add({{"FROM"}, {"TO"}, {"LENGTH"}, {"PERIOD"}});
-  const auto add = [&](archive::Second first, archive::Second last, const std::string& what) {
-    table.add({{archive::time_text(first)}, {archive::time_text(last)}, {seconds_words(last - first + 1)}, {what}});
-  };
-  const std::vector<ArchiveGap> gaps = gaps_between(spans);
-  auto gap = gaps.begin();
-  for (const archive::Span& span : spans) {
-    for (; gap != gaps.end() && gap->last < span.first; ++gap) add(gap->first, gap->last, "gap: cannot be restored");
-    add(span.first, span.last, span.period.id);
-  }
-  return table.text(false);
-}
-
-std::string flushes_text(std::span<const archive::ListedFlush> flushes, archive::Second now) {
-  if (flushes.empty()) return "";
-  std::string text = "\nFlushes, for --before-flush:\n";
-  const size_t shown = std::min(flushes.size(), kListedFlushes);
-  if (shown < flushes.size()) text += fmt::format("  {} earlier ones, which --json lists\n", flushes.size() - shown);
-  for (const archive::ListedFlush& flush : flushes.last(shown))
-    text += fmt::format("  {}\n", time_and_age(flush.time, now));
-  return text;
-}
-
-}  // namespace
-
-archive::Second ArchiveListing::newest() const {
-  return spans.empty() ? 0 : std::ranges::max(spans, {}, &archive::Span::last).last;
-}
-
 ArchiveListing listing_of(const archive::Catalog& catalog) {
   ArchiveListing listing{catalog.spans(), catalog.flushes(), catalog.abandoned_branches(), 0, catalog.later_formats()};
   for (const archive::Period& period : catalog.periods()) {
+    if (!period.bases.empty()) listing.base_bytes[period.name] = period.bases.back().file.size;
     for (const archive::Base& base : period.bases) listing.bytes += base.file.size;
     for (const archive::Segment& segment : period.segments) listing.bytes += segment.file.size;
   }
@@ -78,8 +91,11 @@ ArchiveListing listing_of(const archive::Catalog& catalog) {
 std::string listing_text(const ArchiveListing& listing, archive::Second now) {
   std::string text = "No time can be restored.\n";
   if (!listing.spans.empty()) {
-    text = fmt::format("{}\nThe newest archived second is {}. The files take {}.\n", spans_text(listing.spans),
-                       time_and_age(listing.newest(), now), page::size_words(listing.bytes));
+    text = spans_text(listing, now) + "\n";
+    if (const archive::Span* newest = listing.newest(now)) {
+      text += fmt::format("The newest archived second is {}. ", time_and_age(newest->last, now));
+    }
+    text += fmt::format("The files take {}.\n", page::size_words(listing.bytes));
   }
   text += flushes_text(listing.flushes, now);
   if (!listing.abandoned.empty()) text += "\nWrites that a failover discarded:\n";
@@ -98,7 +114,12 @@ std::string listing_text(const ArchiveListing& listing, archive::Second now) {
 Json listing_json(const ArchiveListing& listing) {
   Json spans = Json::array(), gaps = Json::array(), flushes = Json::array(), abandoned = Json::array();
   for (const auto& [period, first, last] : listing.spans) {
-    spans.push_back({{"group", period.group}, {"period", period.id}, {"first", first}, {"last", last}});
+    spans.push_back({{"group", period.group},
+                     {"period", period.id},
+                     {"first", first},
+                     {"last", last},
+                     {"owner", period.owner},
+                     {"base_bytes", listing.base_size(period)}});
   }
   for (const auto& [first, last] : gaps_between(listing.spans)) gaps.push_back({{"first", first}, {"last", last}});
   for (const auto& [period, time] : listing.flushes) flushes.push_back({{"time", time}, {"period", period.id}});
@@ -108,8 +129,12 @@ Json listing_json(const ArchiveListing& listing) {
   return {{"spans", spans}, {"gaps", gaps}, {"flushes", flushes}, {"abandoned", abandoned}, {"bytes", listing.bytes}};
 }
 
+std::string age_words(archive::Second time, archive::Second now) {
+  return is_future(time, now) ? "in " + seconds_words(time - now) : seconds_words(now - time) + " ago";
+}
+
 std::string time_and_age(archive::Second time, archive::Second now) {
-  return fmt::format("{} ({} ago)", archive::time_text(time), seconds_words(now - time));
+  return fmt::format("{} ({})", archive::time_text(time), age_words(time, now));
 }
 
 }  // namespace holdfast::sentinel::cli

@@ -122,6 +122,8 @@ constexpr OptionRow kOptionRows[] = {
     {"--keys", "PATTERN", kRestore, &Request::keys, "restore only the keys that match, as in 'cart:*'"},
     {"--replace", "", kRestore, &Request::replace, "overwrite the keys that exist"},
     {"--suffix", "TEXT", kRestore, &Request::suffix, "if a key has another value now, add this to its name"},
+    {"--renew-ttl", "", kRestore, &Request::renew_ttl, "give keys the time to live that they had then"},
+    {"--ignore-maxmemory", "", kRestore, &Request::ignore_maxmemory, "continue even if the target must evict keys"},
     {"--into", "HOST[:PORT]", kRestore, &Request::into, "copy to this server instead of the group's primary"},
     {"--output", "FILE", kRestore, &Request::output, "write an RDB file instead"},
     {"--output-aof", "DIR", kRestore, &Request::output_aof, "write an AOF directory instead"},
@@ -295,7 +297,7 @@ Result<> check_hosts(const Request& request, const CommandRow& command) {
   if (request.command == Command::init_archive &&
       (request.operands.empty() || !(request.location.contains('/') || request.location.contains(':')))) {
     return fail(
-        "init archive needs a directory's path or an rclone remote, and then the members, as in: holdfast init archive /mnt/backups db1 db2 db3");
+        "init archive needs a directory's path or an rclone remote, and then the members, as in: holdfast init archive /mnt/backups/shop db1 db2 db3");
   }
   std::set<std::string> seen;
   for (const std::string& host : request.operands) {
@@ -334,6 +336,9 @@ Result<> check_restore(const Request& request) {
   if (files > 0 && (request.replace || !request.suffix.empty())) {
     return fail(
         "--replace and --suffix apply to a server's keys, so they cannot be combined with --output or --output-aof.");
+  }
+  if (!request.output_aof.empty() && request.renew_ttl) {
+    return fail("--output-aof writes the archived expiries. With --renew-ttl, use --output.");
   }
   if (!request.output_aof.empty() && !request.keys.empty())
     return fail("--output-aof writes all keys. With --keys, use --output.");

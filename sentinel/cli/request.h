@@ -53,7 +53,7 @@ struct Request {
 
   // These are for backup restore.
   std::string at, branch, keys, suffix, into, output, output_aof;
-  bool before_flush = false, replace = false;
+  bool before_flush = false, replace = false, renew_ttl = false, ignore_maxmemory = false;
 
   bool has_tls() const { return !tls_cert.empty(); }
 };

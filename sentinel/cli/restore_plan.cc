@@ -30,11 +30,16 @@ constexpr FateWords kFateWords[] = {
     {KeyFate::keep, "Keep {} that the target has", "Kept {} that the target has"},
     {KeyFate::suffix_is_taken, "Skip {} whose name with the suffix is taken",
      "Skipped {} whose name with the suffix is taken"},
+    {KeyFate::refused, "Skip {} that the target refuses", "Skipped {} that the target has refused"},
 };
 
 std::string counted(uint64_t count, std::string_view thing) {
   if (count != 1 && thing.ends_with("ry")) return fmt::format("{} {}ies", count, thing.substr(0, thing.size() - 1));
   return page::count_words(count, thing);
+}
+
+int64_t info_number(std::string_view info, std::string_view field) {
+  return parse_int64(info_value(info, field)).value_or(0);
 }
 
 }  // namespace
@@ -51,11 +56,12 @@ bool is_written(KeyFate fate) {
   return fate == KeyFate::create || fate == KeyFate::replace || fate == KeyFate::put_beside;
 }
 
-void RestoreTally::add(KeyFate fate, int database, std::string_view key) {
+void RestoreTally::add(KeyFate fate, int database, std::string_view key, std::string_view reason) {
   Row& row = rows_[static_cast<size_t>(fate)];
   if (++row.count > kMostNames) return;
   const std::string name = key.empty() ? "\"\"" : shortened(printable(key.substr(0, 8 * kLongestName)), kLongestName);
   row.names.push_back(database == 0 ? name : fmt::format("{} (database {})", name, database));
+  if (!reason.empty()) row.names.back() += ": " + shortened(printable(reason), 3 * kLongestName);
 }
 
 uint64_t RestoreTally::total() const {
@@ -82,7 +88,7 @@ std::string RestoreTally::result_text(std::string_view thing) const {
     const Row& row = rows_[static_cast<size_t>(words.fate)];
     if (row.count == 0) continue;
     text += fmt::format(fmt::runtime(words.done), counted(row.count, thing));
-    if (words.fate != KeyFate::keep && words.fate != KeyFate::suffix_is_taken) {
+    if (is_written(words.fate) || words.fate == KeyFate::already_there) {
       text += ".\n";
       continue;
     }
@@ -112,6 +118,13 @@ bool is_passing_refusal(std::string_view error) {
   return std::ranges::count(kCodes, error.substr(0, error.find(' '))) > 0;
 }
 
+bool is_refusal_of_value(std::string_view error) {
+  constexpr std::string_view kCauses[] = {"payload version", "Bad data format", "invalid bulk length",
+                                          "Restoring this value"};
+  return error.starts_with("ERR") &&
+         std::ranges::any_of(kCauses, [&](std::string_view cause) { return error.contains(cause); });
+}
+
 std::string_view remedy_for_refusal(std::string_view error) {
   if (error.starts_with("OOM")) return "Raise the target's maxmemory, or restore fewer keys with --keys.";
   if (error.starts_with("MOVED") || error.starts_with("ASK")) {
@@ -120,11 +133,28 @@ std::string_view remedy_for_refusal(std::string_view error) {
   if (error.starts_with("NOAUTH") || error.starts_with("WRONGPASS")) {
     return "Give its password with --password-file or REDISCLI_AUTH.";
   }
-  if (error.contains("payload version") || error.contains("Bad data format")) {
-    return "The target does not support this value, such as a hash with expiring fields or a module's type. Choose other keys with --keys.";
-  }
   if (error.contains("DB index")) return "Raise the target's `databases`.";
   return "";
+}
+
+Result<> check_memory_room(std::string_view info, int64_t growth) {
+  const int64_t limit = info_number(info, "maxmemory");
+  const int64_t used = info_number(info, "used_memory") - info_number(info, "mem_not_counted_for_evict");
+  if (limit <= 0 || growth <= 0 || growth <= limit - used) return {};
+  const auto words = [](int64_t bytes) { return page::size_words(static_cast<uint64_t>(std::max<int64_t>(bytes, 0))); };
+  return fail(
+      "The keys need about {}, but the target has only {} left of its maxmemory of {}.\n"
+      "Raise its maxmemory, or restore fewer keys with --keys.{}",
+      words(growth), words(limit - used), words(limit),
+      info_value(info, "maxmemory_policy") == "noeviction"
+          ? ""
+          : " To let it evict other keys instead, add --ignore-maxmemory.");
+}
+
+uint64_t evictions_between(std::string_view earlier, std::string_view later) {
+  if (info_value(earlier, "run_id") != info_value(later, "run_id")) return 0;
+  return static_cast<uint64_t>(
+      std::max<int64_t>(info_number(later, "evicted_keys") - info_number(earlier, "evicted_keys"), 0));
 }
 
 std::string_view info_value(std::string_view info, std::string_view field) {

@@ -9,6 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "common/base/result.h"
+
 namespace holdfast::sentinel::cli {
 
 enum class OnConflict : uint8_t { keep, replace, suffix };
@@ -19,10 +21,11 @@ enum class LiveValue : uint8_t { absent, same, different };
 enum class KeyFate : uint8_t {
   create,
   replace,
-  put_beside,      // It is restored under its name with the suffix.
-  keep,            // The target's key stays, and the archived one is skipped.
-  already_there,   // The target has the archived value, with or without the suffix.
-  suffix_is_taken  // Both names have other values, so the archived one is skipped.
+  put_beside,       // It is restored under its name with the suffix.
+  keep,             // The target's key stays, and the archived one is skipped.
+  already_there,    // The target has the archived value, with or without the suffix.
+  suffix_is_taken,  // Both names have other values, so the archived one is skipped.
+  refused           // The target does not accept this value.
 };
 
 // `beside` is what the target has under the name with the suffix.
@@ -34,7 +37,7 @@ class RestoreTally {
  public:
   static constexpr size_t kMostNames = 20;
 
-  void add(KeyFate fate, int database, std::string_view key);
+  void add(KeyFate fate, int database, std::string_view key, std::string_view reason = "");
   uint64_t count(KeyFate fate) const { return rows_[static_cast<size_t>(fate)].count; }
   uint64_t written() const { return count(KeyFate::create) + count(KeyFate::replace) + count(KeyFate::put_beside); }
   uint64_t total() const;
@@ -48,7 +51,7 @@ class RestoreTally {
     uint64_t count = 0;
     std::vector<std::string> names;  // printable
   };
-  std::array<Row, static_cast<size_t>(KeyFate::suffix_is_taken) + 1> rows_;
+  std::array<Row, static_cast<size_t>(KeyFate::refused) + 1> rows_;
 };
 
 // Returns how many of the first keys, which have these sizes, are sent together. It is at least one, unless there is none.
@@ -59,8 +62,15 @@ bool is_same_payload(std::string_view one, std::string_view other);
 
 // Returns whether an error reply means that a failover or a restart is under way.
 bool is_passing_refusal(std::string_view error);
+// Returns whether an error reply to RESTORE concerns only that value, so that other keys may succeed.
+bool is_refusal_of_value(std::string_view error);
 // Returns a sentence with the remedy for the target's error reply, or "".
 std::string_view remedy_for_refusal(std::string_view error);
+
+// Fails with the remedies unless the target, which has sent this reply to INFO, can grow by this many bytes.
+Result<> check_memory_room(std::string_view info, int64_t growth);
+// Returns how many keys a server has evicted between two replies to INFO, or 0 if they are from different processes.
+uint64_t evictions_between(std::string_view earlier, std::string_view later);
 
 // Returns the value of a field in a reply to INFO, or "".
 std::string_view info_value(std::string_view info, std::string_view field);

@@ -25,7 +25,9 @@ def test_archives_of_each_format_version_restore(space: Workspace, version: str)
     reader = Archiver(space)
     digests = json.loads((pathlib.Path(reader.location) / "digests.json").read_text())
     assert len(digests) == 4
-    assert {moment: reader.restored_digest(moment) for moment in digests} == digests
+    # The archive has ended long ago, so the last flush needs a time.
+    flush = f"--at=@{reader.listing()['flushes'][-1]['time']}"
+    assert {moment: reader.restored_digest(moment, *[flush] * (moment == "--before-flush")) for moment in digests} == digests
     reader.backup("verify")
 
 

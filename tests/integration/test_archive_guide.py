@@ -83,6 +83,7 @@ def test_one_command_undoes_a_flush_while_the_application_writes_on() -> None:
         primary = start_group(members)
         recommended.run_step(app, recommended.START_PROXY, members)
         poll(lambda: recommended.app_client(app).mset(CARTS), 60, "the application writes")
+        primary.run("mkdir -p /mnt/backups")
         type_block(primary, "/mnt/backups")
         poll(lambda: newest_second(primary), 60, "the archive has a base", 0.2)
         with recommended.client_on(app) as client:

@@ -18,10 +18,12 @@ from archive import SOURCE, Archiver, digest_of, next_second
 from certificates import Certificates
 from cluster import Cluster
 from harness import BIN, HOLDFAST, REDIS, Group, Process, Server, Workspace, patience, poll
+from machines import available
 from newer_servers import newer_server
 from proxies import ScriptedSentinel, start_proxy
 from sites import Sites
 from tiers import long
+from wrong_clock import WrongClock
 
 pytestmark = pytest.mark.ours
 
@@ -218,6 +220,16 @@ def test_before_a_flushdb_only_that_database_is_copied(command: Command, history
     assert list(target.info("keyspace")) == ["db3"]
 
 
+def test_an_old_flush_needs_its_time_if_a_later_one_may_be_missing(command: Command, history: History, space: Workspace) -> None:
+    clock = WrongClock(space)
+    clock.set_ahead(3600)
+    command.environment |= clock.env
+    options = ("restore", history.location, "--before-flush", "--output", space.folder / "out")
+    text = command.run(*options, status=1)
+    assert "The archive ends at" in text
+    assert "another flush" in command.run(*options, "--at", text.split("--at '")[1].split("'")[0])
+
+
 def test_a_quick_user_gets_the_flush_that_has_just_happened(space: Workspace) -> None:
     node = space.node("node", SOURCE)
     archiver = Archiver(space, nodes=[node]).start()
@@ -240,7 +252,7 @@ def test_a_quick_user_gets_the_flush_that_has_just_happened(space: Workspace) ->
 
 def test_a_refusal_stops_it_with_counts_and_a_remedy(command: Command, history: History, space: Workspace) -> None:
     target = space.node("target", SOURCE + "maxmemory 1\n")
-    text = command.into(target, status=1)
+    text = command.into(target, "--ignore-maxmemory", status=1)
     assert "OOM" in text and "Raise the target's maxmemory" in text and f"stopped after 0 of {KEYS + 1} keys" in text
     small = space.node("small", SOURCE + "databases 2\n")
     assert "refused database 3" in command.into(small, status=1)
@@ -250,6 +262,54 @@ def test_a_refusal_stops_it_with_counts_and_a_remedy(command: Command, history: 
     replica.stop()
     assert "Cannot reach" in command.into(replica, status=1)
     assert "--into" in command.restore("--config", os.devnull, status=1)
+
+
+def test_it_evicts_live_keys_only_when_told_to(command: Command, space: Workspace) -> None:
+    target = space.node("target", SOURCE + "maxmemory-policy allkeys-lru\n")
+    target.pipeline([("SET", f"live:{i}", os.urandom(5000)) for i in range(1000)])
+    target.pipeline([("CONFIG", "SET", "maxmemory", target.info("memory")["used_memory"] + (1 << 20))])
+    text = command.into(target, status=1)
+    assert "Raise its maxmemory" in text and "--ignore-maxmemory" in text and target.pipeline([("DBSIZE",)]) == [1000]
+    assert "the target has evicted" in command.into(target, "--ignore-maxmemory")
+    target.pipeline([("CONFIG", "SET", "maxmemory", 0), ("SET", "large", os.urandom(3 << 20))])
+    target.pipeline([("CONFIG", "SET", "maxmemory", target.info("memory")["used_memory"] + (1 << 20))])
+    assert "Replaced 1 key." in command.into(target, "--keys", "large", "--replace")
+
+
+@pytest.mark.parametrize("server", ["holdfast", REDIS])
+def test_a_value_that_the_target_refuses_is_skipped(command: Command, space: Workspace, server: str) -> None:
+    target = space.node("target", SOURCE + "proto-max-bulk-len 1mb\n", kind=server)
+    text = command.into(target, status=1)
+    assert f"Created {KEYS} keys.\nSkipped 1 key that the target has refused:\n  large: ERR Protocol error" in text
+    assert target.pipeline([("DBSIZE",), ("FCALL", "answer", 0)]) == [KEYS - 1, 42]
+
+
+def test_expired_keys_come_back_with_the_time_to_live_that_they_had(space: Workspace) -> None:
+    node, clock, day = space.node("node", SOURCE), WrongClock(space), 86_400
+    node.pipeline([("SET", "lasting", 1), ("HSET", "hash", "a", 1, "b", 2), ("HEXPIRE", "hash", 2000, "FIELDS", 1, "a"),
+                   ("SELECT", 5), ("SET", "cart", "tea", "EX", 1000)])
+    command = own_archive(space, node)
+    clock.set_ahead(day)
+    command.environment |= clock.env
+    target = space.node("target", SOURCE)
+    text = command.into(target, "--keys", "cart", status=1)
+    assert "unless it has expired since" in text and "--renew-ttl" in text
+    text = command.restore("--output", space.folder / "expired.rdb")
+    assert "Wrote 2 keys" in text and "--renew-ttl" in text
+
+    command.into(target, "--renew-ttl")
+    command.restore("--output", space.subfolder("loaded") / "dump.rdb", "--renew-ttl")
+    for server in target, space.node("loaded", SOURCE):
+        lasting, fields, _, cart = server.pipeline([("TTL", "lasting"), ("HTTL", "hash", "FIELDS", 2, "a", "b"), ("SELECT", 5), ("TTL", "cart")])
+        assert (lasting, fields[1]) == (-1, -1) and 1700 < fields[0] - day <= 2001 and 700 < cart - day <= 1001
+
+
+@pytest.mark.skipif(available() is not None, reason=str(available()))
+def test_temporary_files_leave_room_on_the_disk(command: Command) -> None:
+    small = 'mount -t tmpfs -o size=100m tmpfs "$TMPDIR" && fallocate -l 89m "$TMPDIR/member" && exec "$@"'
+    restore = [BIN / "holdfast", "backup", "restore", command.location, "--at", f"@{command.second}", "--output", command.space.folder / "out"]
+    process = command.space.run("restore", ["unshare", "-m", "sh", "-c", small, "sh", *restore], env=command.environment)
+    assert process.wait_exit(60) == 1 and "less than 10 MB free" in process.log() and "set TMPDIR" in process.log()
 
 
 def test_it_logs_in_over_tls(command: Command, history: History, space: Workspace) -> None:
@@ -337,11 +397,13 @@ def test_the_archive_of_a_site_is_restored(space: Workspace) -> None:
     with Sites(space, SOURCE) as sites:
         paris, virginia = sites.start()
         paris("MSET", "cart:1", "tea", "other", "x")
+        paris("EXPIRE", "other", 10_000)
         archiver = Archiver(space, nodes=[paris.primary]).start()
         virginia("INCRBY", "cart:2", 5)
         poll(lambda: paris("GET", "cart:2"), 30, "the write reaches the other site")
         command = Command(space, archiver.location, settle(archiver, paris.primary))
         assert "Wrote 2 keys" in command.restore("--output", space.folder / "carts.rdb", "--keys", "cart:*")
+        assert "Warning" not in command.restore("--output", space.folder / "renewed.rdb", "--renew-ttl")
         paris("FLUSHALL")
         command.into(paris.primary)
         poll(lambda: virginia("MGET", "cart:1", "cart:2", "other") == ["tea", "5", "x"], 30, "the other site gets the keys")

@@ -17,7 +17,6 @@ namespace {
 constexpr uint64_t kBatchBytes = uint64_t{256} << 20;
 constexpr size_t kBatchFiles = 512;
 constexpr const char* kBaseFile = "appendonly.aof.1.base.rdb";
-constexpr const char* kIncrementalFile = "appendonly.aof.1.incr.aof";
 
 // Reads files of the store in order. It downloads them in batches, and deletes each download once it has been read.
 // A reader's error means that the file is damaged, unless it came through outside().
@@ -35,6 +34,9 @@ class FileWalk {
     for (size_t next = 0; next < files.size();) {
       if (!report(0)) return std::unexpected(*failure_);
       const std::vector<std::string> batch = batch_of(files.subspan(next));
+      uint64_t bytes = 0;
+      for (const StoredFile& file : files.subspan(next, batch.size())) bytes += file.size;
+      if (store_.downloads() && !outside(require_room(scratch_, bytes))) return std::unexpected(*failure_);
       const auto root = store_.fetch(batch, scratch_);
       if (!root) return fail("Cannot download from the archive: {}", root.error().text);
       for (const std::string& path : batch) {
@@ -106,8 +108,8 @@ class AofAssembly {
     return damaged;
   }
 
-  std::optional<int> flushed_database() const {
-    return plan_.before_flush ? translator_.flushed_database() : std::nullopt;
+  std::set<int> flushed_databases() const {
+    return plan_.before_flush ? translator_.flushed_databases() : std::set<int>();
   }
 
  private:
@@ -118,12 +120,16 @@ class AofAssembly {
     return {};
   }
 
+  Result<> write(std::string_view bytes) {
+    return walk_.outside(first_error(require_room(directory_, bytes.size()), [&] { return output_->append(bytes); }));
+  }
+
   Result<> copy_base(File& file) {
     uint64_t copied = 0;
     const auto copy = [&](std::string_view bytes) {
       if (copied == 0) translator_ = AofTranslator(stream_database(bytes));
       copied += bytes.size();
-      return first_error(walk_.outside(output_->append(bytes)), [&] { return walk_.report(copied); });
+      return first_error(write(bytes), [&] { return walk_.report(copied); });
     };
     return first_error(
         create(kBaseFile), [&] { return read_checked(file, plan_.base.name.checksum, copy); },
@@ -139,8 +145,7 @@ class AofAssembly {
     std::string commands;
     auto read = read_stream(file, name, std::exchange(offset_, end), end, [&](std::string_view bytes) {
       commands.clear();
-      return first_error(translator_.translate(bytes, commands),
-                         [&] { return walk_.outside(output_->append(commands)); });
+      return first_error(translator_.translate(bytes, commands), [&] { return write(commands); });
     });
     if (!read || !last) return read;
     if (!translator_.between_commands()) return fail("it ends within a command");
@@ -169,6 +174,15 @@ std::unexpected<Error> refusal(const std::vector<DamagedFile>& damaged, const Er
 
 }  // namespace
 
+Result<> require_room(const std::string& directory, uint64_t bytes) {
+  const auto space = PosixFileSystem().space(directory);
+  if (!space || space->total == 0) return {};
+  const uint64_t reserve = std::min(space->total / 10, uint64_t{1} << 30);
+  if (space->available >= reserve && space->available - reserve >= bytes) return {};
+  return std::unexpected(
+      Error{fmt::format("The files would leave less than {} MB free for other programs.", reserve >> 20), ENOSPC});
+}
+
 Result<Retrieved> retrieve(Store& store, Catalog catalog, const Moment& moment, const std::string& directory,
                            const std::string& scratch, const Progress& progress) {
   const auto wanted = catalog.plan(moment);
@@ -184,7 +198,7 @@ Result<Retrieved> retrieve(Store& store, Catalog catalog, const Moment& moment, 
                        plan->pieces.back().segment.name.branch,
                        plan->time,
                        plan->as_of(),
-                       assembly.flushed_database(),
+                       assembly.flushed_databases(),
                        std::move(damaged)};
     }
     // An older base or another archiver's files may have the same moment. It must not become an earlier one unnoticed.

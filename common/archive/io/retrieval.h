@@ -3,7 +3,7 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -12,6 +12,8 @@
 #include "common/base/result.h"
 
 namespace holdfast::archive {
+
+inline constexpr const char* kIncrementalFile = "appendonly.aof.1.incr.aof";
 
 // Receives the number of stored bytes that have been read so far, and their total. An error ends the work with that error.
 using Progress = std::function<Result<>(uint64_t done, uint64_t total)>;
@@ -22,9 +24,13 @@ struct Retrieved {
   Second time = 0;  // the second that was restored, or the one during which the flush arrived
   // The data is as of this second. It is earlier than `time` if the archiver was disconnected then.
   Second as_of = 0;
-  std::optional<int> flushed_database;  // set if the moment is before a FLUSHDB
-  std::vector<DamagedFile> damaged;     // files that could not be used, although others made up for them
+  std::set<int> flushed_databases;   // none unless the moment is before FLUSHDB commands
+  std::vector<DamagedFile> damaged;  // files that could not be used, although others made up for them
 };
+
+// Fails with ENOSPC if writing this many bytes would leave too little of the disk for others, such as a member on this host.
+// The functions below check that as they write.
+Result<> require_room(const std::string& directory, uint64_t bytes);
 
 // Writes the dataset at that moment into `directory`, which must exist and be empty, as an AOF with the default file names
 // (appendonly.aof.manifest). Downloads pass through `scratch`, which must exist. An error is a complete message. After

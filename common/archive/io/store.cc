@@ -130,6 +130,8 @@ class RcloneStore final : public Store {
     return files;
   }
 
+  bool downloads() const override { return true; }
+
   Result<std::string> fetch(std::span<const std::string> paths, const std::string& scratch) override {
     const auto copied =
         run_on(paths, {"copy", "--transfers=16", "--checkers=16", "--", settings_.location, local(scratch)});

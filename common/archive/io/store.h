@@ -34,6 +34,7 @@ class Store {
   // Makes the files readable, if necessary by copying them into `scratch`, and returns the directory that has them.
   // A file that the store does not have is left out.
   virtual Result<std::string> fetch(std::span<const std::string> paths, const std::string& scratch) = 0;
+  virtual bool downloads() const { return false; }  // whether fetch() copies the files
   // Stores the files durably. Repeating it is safe, and it never replaces a file by a different one.
   virtual Result<> upload(const std::string& directory, std::span<const std::string> paths) = 0;
   // Deletes the files, and the directories that they leave empty.

@@ -37,33 +37,34 @@ Result<> KeyCopier::run(ProgressLine& progress, uint64_t expected) {
     return copy_page(std::move(page));
   };
   for (const int database : *databases) {
-    if (settings_.database.value_or(database) != database) continue;
+    if (!settings_.databases.empty() && !settings_.databases.contains(database)) continue;
     database_ = database;
     if (auto scanned = source_.scan(database, settings_.pattern, visit); !scanned) return scanned;
   }
-  return settings_.database || !settings_.pattern.empty() ? Result<>() : copy_libraries();
+  return !settings_.databases.empty() || !settings_.pattern.empty() ? Result<>() : copy_libraries();
 }
 
 // Repeats its work for the keys that an application has created between the lookup and the RESTORE.
 Result<> KeyCopier::copy_page(std::vector<Key> page) {
   while (!page.empty()) {
     if (auto found = look_up(page); !found) return found;
-    Keys needed;
     CommandBatch measure;
-    for (Key& key : page) {
+    for (const Key& key : page) measure.add({"MEMORY", "USAGE", key.name});
+    const auto usages = source_.exchange(measure);
+    if (!usages) return std::unexpected(usages.error());
+    Keys needed;
+    std::vector<uint64_t> sizes;
+    for (size_t i = 0; i < page.size(); ++i) {
+      Key& key = page[i];
+      key.bytes = static_cast<uint64_t>((*usages)[i].integer);
       const bool is_compared = settings_.conflict == OnConflict::suffix && key.live != LiveValue::absent;
       if (is_compared || (settings_.writes && is_written(fate(key)))) {
         needed.push_back(&key);
-        measure.add({"MEMORY", "USAGE", key.name});
+        sizes.push_back(key.bytes + key.live_bytes);
       } else {
-        keys_.add(fate(key), database_, key.name);
+        count(key);
       }
     }
-    const auto usages = source_.exchange(measure);
-    if (!usages) return std::unexpected(usages.error());
-    std::vector<uint64_t> sizes(needed.size());
-    for (size_t i = 0; i < needed.size(); ++i)
-      sizes[i] = static_cast<uint64_t>((*usages)[i].integer) + needed[i]->live_bytes;
     std::vector<Key> overtaken;
     for (size_t done = 0; done < needed.size();) {
       const auto batch = std::span(needed).subspan(done, restore_batch_length(std::span(sizes).subspan(done)));
@@ -76,8 +77,9 @@ Result<> KeyCopier::copy_page(std::vector<Key> page) {
 }
 
 Result<> KeyCopier::look_up(std::span<Key> page) {
-  // A comparison fetches the live values, so it needs their sizes.
-  const bool measures = settings_.conflict == OnConflict::suffix;
+  // A comparison fetches the live values, so it needs their sizes. A preview subtracts those that would be replaced.
+  const bool measures =
+      settings_.conflict == OnConflict::suffix || (settings_.conflict == OnConflict::replace && !settings_.writes);
   CommandBatch commands;
   for (const Key& key : page)
     measures ? commands.add({"MEMORY", "USAGE", key.name}) : commands.add({"EXISTS", key.name});
@@ -108,7 +110,7 @@ Result<> KeyCopier::copy_batch(std::span<Key* const> batch, std::vector<Key>& ov
   if (!outcome) return outcome;
   std::erase_if(keys, [&](const Key* key) {
     if (settings_.writes && is_written(fate(*key))) return false;
-    keys_.add(fate(*key), database_, key->name);
+    count(*key);
     return true;
   });
   outcome = write(keys, overtaken);
@@ -186,9 +188,11 @@ Result<> KeyCopier::write(const Keys& keys, std::vector<Key>& overtaken) {
     const resp::Reply& reply = (*replies)[i];
     const bool is_busy = reply.is_error() && reply.text.starts_with("BUSYKEY");
     if (!reply.is_error() || (is_busy && busy_is_done)) {
-      keys_.add(fate(*keys[i]), database_, keys[i]->name);
+      count(*keys[i]);
     } else if (is_busy) {
       overtaken.push_back({keys[i]->name});
+    } else if (is_refusal_of_value(reply.text)) {
+      keys_.add(KeyFate::refused, database_, keys[i]->name, reply.text);
     } else if (outcome) {
       outcome = refusal(*keys[i], reply.text);
     }
@@ -222,6 +226,12 @@ Result<> KeyCopier::copy_libraries() {
     libraries_.add(planned, 0, name);
   }
   return {};
+}
+
+void KeyCopier::count(const Key& key) {
+  keys_.add(fate(key), database_, key.name);
+  if (is_written(fate(key))) growth_ += static_cast<int64_t>(key.bytes);
+  if (fate(key) == KeyFate::replace) growth_ -= static_cast<int64_t>(key.live_bytes);
 }
 
 std::unexpected<Error> KeyCopier::refusal(const Key& key, std::string_view error) const {

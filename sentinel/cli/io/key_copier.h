@@ -1,7 +1,7 @@
 // Copies keys and function libraries from a temporary node to the target, or only finds out what that would do.
 #pragma once
 
-#include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -14,8 +14,8 @@
 namespace holdfast::sentinel::cli {
 
 struct CopySettings {
-  std::optional<int> database;  // nothing: all of them
-  std::string pattern;          // "": all keys
+  std::set<int> databases;  // none: all of them
+  std::string pattern;      // "": all keys
   OnConflict conflict = OnConflict::keep;
   std::string suffix;
   bool writes = false;
@@ -33,12 +33,14 @@ class KeyCopier {
   // After a failure, these tell what was done until then.
   const RestoreTally& keys() const { return keys_; }
   const RestoreTally& libraries() const { return libraries_; }
+  // Returns an estimate of the bytes by which the keys of a preview would increase the target's memory.
+  int64_t growth() const { return growth_; }
 
  private:
   struct Key {
     std::string_view name;
     LiveValue live = LiveValue::absent, beside = LiveValue::absent;
-    uint64_t live_bytes = 0;
+    uint64_t bytes = 0, live_bytes = 0;
     std::string payload{};  // "" if the key has expired
     int64_t expires_ms = 0;
   };
@@ -52,6 +54,7 @@ class KeyCopier {
   Result<> write(const Keys& keys, std::vector<Key>& overtaken);
   Result<> copy_libraries();
 
+  void count(const Key& key);
   KeyFate fate(const Key& key) const { return fate_of(settings_.conflict, key.live, key.beside); }
   std::unexpected<Error> refusal(const Key& key, std::string_view error) const;
 
@@ -59,6 +62,7 @@ class KeyCopier {
   RestoreTarget& target_;
   const CopySettings settings_;
   int database_ = 0;
+  int64_t growth_ = 0;
   RestoreTally keys_, libraries_;
 };
 

@@ -84,13 +84,14 @@ Result<Replies> Pipeline::exchange(const CommandBatch& commands, Seconds patienc
   while (replies.size() < commands.size()) {
     net::Transfer sent, received;
     if (!unsent.empty()) sent = transport_->write_some(unsent);
-    if (sent.is_over()) return std::unexpected(Error{transport_->problem(), EPIPE});
     unsent.remove_prefix(sent.count);
     const size_t known = input_.size();
     input_.resize_and_overwrite(known + kPipelineRead, [&](char* data, size_t) {
       received = transport_->read_some({data + known, kPipelineRead});
       return known + received.count;
     });
+    // A server that rejects a request may send its error and close the connection while the request is still being sent.
+    if (received.count == 0 && sent.is_over()) return std::unexpected(Error{transport_->problem(), EPIPE});
     if (received.count == 0 && received.is_over()) {
       return fail("{}", received.status == net::IoStatus::ended ? "the connection was closed" : transport_->problem());
     }

@@ -1,4 +1,6 @@
 // `holdfast backup restore`
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <filesystem>
 
@@ -11,6 +13,8 @@
 #include "sentinel/cli/io/key_copier.h"
 #include "sentinel/cli/io/opened_archive.h"
 #include "sentinel/cli/io/restore_files.h"
+#include "sentinel/cli/restore_moment.h"
+#include "sentinel/cli/ttl_renewal.h"
 #include "sentinel/status/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
@@ -22,8 +26,7 @@ constexpr int kMostRestorePasses = 5;
 // Lists the archive again while the archiver may be about to store the moment.
 Result<> await_moment(OpenedArchive& opened, const archive::Moment& moment, archive::Second started) {
   for (bool announced = false;; announced = true) {
-    const archive::Second newest = listing_of(opened.catalog).newest();
-    if (!awaits_archiver(moment, newest, started, current_second())) return {};
+    if (!awaits_archiver(listing_of(opened.catalog), moment, started, current_second())) return {};
     if (!announced) {
       complain(moment.before_flush ? "Waiting a few seconds, in case the archiver is about to store a later flush."
                                    : "Waiting a few seconds for the archiver to store that time.");
@@ -36,8 +39,13 @@ Result<> await_moment(OpenedArchive& opened, const archive::Moment& moment, arch
 
 class Restore {
  public:
-  Restore(const Request& request, OpenedArchive& opened, const archive::Moment& moment, const TemporaryDirectory& work)
-      : request_(request), opened_(opened), moment_(moment), work_(work), node_(work.path()) {}
+  Restore(const Request& request, OpenedArchive& opened, const ChosenMoment& chosen, const TemporaryDirectory& work)
+      : request_(request),
+        opened_(opened),
+        moment_(chosen.moment),
+        notes_(chosen.notes),
+        work_(work),
+        node_(work.path()) {}
 
   Result<> to_aof();
   Result<> to_rdb();
@@ -45,21 +53,24 @@ class Restore {
 
  private:
   Result<> retrieve_into(const std::string& directory, const TemporaryDirectory& disk);
+  Result<> renew_ttls(const std::string& directory) const;
   Result<> load();
   Result<> drop_other_keys();
   Result<> copy(RestoreTarget& target, const CopySettings& settings, uint64_t expected);
   Result<> repair_after_failovers(RestoreTarget& target, const CopySettings& settings, uint64_t expected,
                                   std::string history);
   void describe_moment() const;
-  void mention_expired_keys();
+  bool mention_expired_keys();
 
   const Request& request_;
   OpenedArchive& opened_;
   const archive::Moment& moment_;
+  const std::string& notes_;
   const TemporaryDirectory& work_;
   ProgressLine progress_;
   TemporaryNode node_;
   archive::Retrieved retrieved_;
+  uint64_t aof_bytes_ = 0;
 };
 
 Result<> Restore::retrieve_into(const std::string& directory, const TemporaryDirectory& disk) {
@@ -84,23 +95,34 @@ void Restore::describe_moment() const {
   const std::string time = time_and_age(retrieved_.time, now);
   if (!moment_.before_flush) {
     say("Time:     {}", time);
-  } else if (retrieved_.flushed_database) {
-    say("Time:     just before the FLUSHDB of database {} at {}", *retrieved_.flushed_database, time);
+  } else if (const std::set<int>& flushed = retrieved_.flushed_databases; !flushed.empty()) {
+    say("Time:     just before the FLUSHDB of database{} {} at {}", flushed.size() == 1 ? "" : "s",
+        fmt::join(flushed, ", "), time);
   } else {
     say("Time:     just before the FLUSHALL at {}", time);
   }
   if (retrieved_.as_of < retrieved_.time) {
     say("          The archiver was disconnected then, so the data is as of {}.", archive::time_text(retrieved_.as_of));
   }
+  write_output(notes_);
+}
+
+Result<> Restore::renew_ttls(const std::string& directory) const {
+  const auto file = PosixFileSystem().open(join_path(directory, archive::kIncrementalFile), FileSystem::Mode::append);
+  if (!file) return std::unexpected(file.error());
+  return (*file)->append(ttl_renewal_command(retrieved_.time, request_.keys));
 }
 
 Result<> Restore::load() {
   const auto directory = work_.subdirectory(TemporaryNode::kAofDirectory);
   if (!directory) return std::unexpected(directory.error());
   Result<> loaded = retrieve_into(*directory, work_);
+  if (loaded && request_.renew_ttl) loaded = renew_ttls(*directory);
   if (loaded) loaded = node_.load(progress_);
   if (!loaded) return failure_in(work_, loaded.error());
   std::error_code ignored;
+  for (const auto& file : std::filesystem::directory_iterator(*directory, ignored))
+    aof_bytes_ += file.file_size(ignored);
   std::filesystem::remove_all(*directory, ignored);
   const auto info = node_.ask({"INFO", "stats"});
   if (!info) return std::unexpected(info.error());
@@ -113,11 +135,15 @@ Result<> Restore::load() {
   return {};
 }
 
-// The node notices them when it scans the keys.
-void Restore::mention_expired_keys() {
+// Returns whether there are any. The node notices them when it scans the keys.
+bool Restore::mention_expired_keys() {
   const auto info = node_.ask({"INFO", "stats"});
   const uint64_t expired = info ? parse_uint64(info_value(info->text, "expired_keys")).value_or(0) : 0;
-  if (expired > 0) say("Keys whose expiry has passed are not restored. The whole dataset has at least {}.", expired);
+  if (expired == 0 || request_.renew_ttl) return false;
+  say("Keys that have expired since then are left out. The whole dataset has at least {}.\n"
+      "To restore them with the time to live that they had, add --renew-ttl.",
+      expired);
+  return true;
 }
 
 Result<> Restore::to_aof() {
@@ -133,13 +159,14 @@ Result<> Restore::to_aof() {
   return {};
 }
 
+// The scan also removes the expired keys, which SAVE would write.
 Result<> Restore::drop_other_keys() {
   const auto databases = node_.databases();
   if (!databases) return std::unexpected(databases.error());
   const auto drop = [&](const Replies& keys) -> Result<> {
     CommandBatch commands;
     for (const resp::Reply& key : keys) {
-      if (!glob_match(request_.keys, key.text)) commands.add({"UNLINK", key.text});
+      if (!request_.keys.empty() && !glob_match(request_.keys, key.text)) commands.add({"UNLINK", key.text});
     }
     const auto replies = node_.exchange(commands);
     if (!replies) return std::unexpected(replies.error());
@@ -150,22 +177,27 @@ Result<> Restore::drop_other_keys() {
   for (const int database : *databases) {
     if (auto scanned = node_.scan(database, "", drop); !scanned) return scanned;
   }
-  return node_.run({"FUNCTION", "FLUSH"});
+  return request_.keys.empty() ? Result<>() : node_.run({"FUNCTION", "FLUSH"});
 }
 
 Result<> Restore::to_rdb() {
   const auto prepared = prepare_rdb_output(request_.output);
   if (!prepared) return std::unexpected(prepared.error());
   Result<> outcome = load();
-  if (outcome && !request_.keys.empty()) outcome = drop_other_keys();
+  if (outcome) outcome = drop_other_keys();
   if (!outcome) return outcome;
   progress_.show("Saving the RDB file");
-  if (const auto saved = node_.run({"SAVE"}); !saved) return failure_in(work_, saved.error());
-  const auto info = node_.ask({"INFO", "keyspace"});
+  const auto info = node_.ask({"INFO"});
   if (!info) return std::unexpected(info.error());
+  // The file is rarely larger than the dataset in memory, or than the AOF.
+  const uint64_t in_memory = parse_uint64(info_value(info->text, "used_memory")).value_or(0);
+  outcome = archive::require_room(work_.path(), std::min(in_memory, aof_bytes_));
+  if (outcome) outcome = node_.run({"SAVE"});
+  if (!outcome) return failure_in(work_, outcome.error());
   outcome = publish_rdb_output(join_path(work_.path(), TemporaryNode::kRdbFile), *prepared, request_.output);
   progress_.clear();
   if (!outcome) return outcome;
+  mention_expired_keys();
   say("Wrote {} to {}.", page::count_words(keys_in(info->text), "key"), printable(request_.output));
   return {};
 }
@@ -178,7 +210,7 @@ Result<> Restore::to_server() {
     if (auto set = node_.run({"CONFIG", "SET", "rdb-dialect", "valkey"}); !set) return set;
   }
   const OnConflict otherwise = request_.suffix.empty() ? OnConflict::keep : OnConflict::suffix;
-  CopySettings settings{retrieved_.flushed_database, request_.keys, request_.replace ? OnConflict::replace : otherwise,
+  CopySettings settings{retrieved_.flushed_databases, request_.keys, request_.replace ? OnConflict::replace : otherwise,
                         request_.suffix};
   KeyCopier preview(node_, *target, settings);
   Result<> outcome = target->reconnect();  // It may have closed the idle connection.
@@ -191,10 +223,11 @@ Result<> Restore::to_server() {
   const bool changes = keys.written() + libraries.written() > 0;
   write_output(changes ? keys.preview_text("key") + libraries.preview_text("function library")
                        : keys.result_text("key") + libraries.result_text("function library"));
-  mention_expired_keys();
+  const bool some_expired = mention_expired_keys();
   if (keys.total() + libraries.total() == 0) {
-    return fail("The archive has no key{} at that time. Nothing was changed.",
-                request_.keys.empty() ? "" : fmt::format(" that matches '{}'", printable(request_.keys)));
+    return fail("The archive has no key{} at that time{}. Nothing was changed.",
+                request_.keys.empty() ? "" : fmt::format(" that matches '{}'", printable(request_.keys)),
+                some_expired ? ", unless it has expired since" : "");
   }
   if (keys.count(KeyFate::keep) > 0) {
     say("To restore the keys that exist too, add --replace, or --suffix :restored to put them beside the live ones.");
@@ -202,6 +235,9 @@ Result<> Restore::to_server() {
   if (!changes) {
     say("There is nothing to change.");
     return {};
+  }
+  if (const auto fits = check_memory_room(target->info(), preview.growth()); !fits && !request_.ignore_maxmemory) {
+    return fail("{}\nNothing was changed.", fits.error().text);
   }
   if (auto going = check_interruption(); !going) return going;
   if (auto agreed = confirm(request_.yes); !agreed) return agreed;
@@ -212,11 +248,19 @@ Result<> Restore::to_server() {
 Result<> Restore::copy(RestoreTarget& target, const CopySettings& settings, uint64_t expected) {
   KeyCopier copier(node_, target, settings);
   Result<> outcome = target.reconnect();
-  const std::string history = target.replication_id();
+  const std::string history = target.replication_id(), earlier_info = target.info();
   if (outcome) outcome = copier.run(progress_, expected);
   if (outcome) outcome = repair_after_failovers(target, settings, expected, history);
   progress_.clear();
   write_output(copier.keys().result_text("key") + copier.libraries().result_text("function library"));
+  if (const uint64_t evicted = evictions_between(earlier_info, target.current_info()); evicted > 0) {
+    say("Warning: the target has evicted {} during the restore, because it reached its maxmemory.",
+        page::count_words(evicted, "key"));
+  }
+  if (outcome && copier.keys().count(KeyFate::refused) > 0) {
+    return fail(
+        "The restore is complete except for the refused keys. A large value needs a higher proto-max-bulk-len, and other values need a target that supports their type.");
+  }
   if (outcome) return {};
   return fail("{}\nThe restore has stopped after {} of {}. You can safely run the command again.", outcome.error().text,
               copier.keys().total(), page::count_words(expected, "key"));
@@ -255,11 +299,13 @@ Result<int> backup_restore_command(const Request& request) {
   Result<> outcome = opened->require_files();
   if (outcome) outcome = await_moment(*opened, moment, started);
   if (!outcome) return std::unexpected(outcome.error());
-  if (const auto plan = opened->catalog.plan(moment); !plan) return std::unexpected(plan.error());
+  const auto chosen = choose_moment(listing_of(opened->catalog), moment, started);
+  if (!chosen) return std::unexpected(chosen.error());
+  if (const auto plan = opened->catalog.plan(chosen->moment); !plan) return std::unexpected(plan.error());
 
   const auto work = TemporaryDirectory::create(opened->archiver_directory);
   if (!work) return std::unexpected(work.error());
-  Restore restore(request, *opened, moment, *work);
+  Restore restore(request, *opened, *chosen, *work);
   outcome = !request.output_aof.empty() ? restore.to_aof()
             : !request.output.empty()   ? restore.to_rdb()
                                         : restore.to_server();

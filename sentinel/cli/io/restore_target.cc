@@ -177,7 +177,12 @@ Result<Replies> RestoreTarget::exchange(const CommandBatch& commands) {
     if (replies) {
       const auto refused = std::ranges::find_if(
           *replies, [](const resp::Reply& reply) { return reply.is_error() && is_passing_refusal(reply.text); });
-      if (refused == replies->end()) return {};
+      if (refused == replies->end()) {
+        // A server closes the connection after a protocol error, as for a value that is too large.
+        if (!replies->empty() && replies->back().is_error() && replies->back().text.starts_with("ERR Protocol error"))
+          connection_.reset();
+        return {};
+      }
       error = refusal("a command", refused->text).error();
     } else {
       if (replies.error().code == ETIMEDOUT) patience *= 2;
@@ -189,6 +194,14 @@ Result<Replies> RestoreTarget::exchange(const CommandBatch& commands) {
   });
   if (!outcome) return std::unexpected(outcome.error());
   return replies;
+}
+
+std::string RestoreTarget::current_info() {
+  if (!connection_ && (interruption_flag() || !connect_once())) return "";
+  const auto replies = connection_->exchange(CommandBatch({"INFO"}), kTargetPatience);
+  if (replies) return replies->front().text;
+  connection_.reset();
+  return "";
 }
 
 std::unexpected<Error> RestoreTarget::refusal(std::string_view subject, std::string_view error) const {

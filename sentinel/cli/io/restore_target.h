@@ -25,10 +25,13 @@ class RestoreTarget {
   Result<Replies> exchange(const CommandBatch& commands);
   bool has_repeated() const { return repeated_; }  // the last exchange
 
+  std::string current_info();  // Returns "" instead of waiting for a server that has failed.
+
   // Returns the failure for an error reply about `subject`, such as "the key cart:1".
   std::unexpected<Error> refusal(std::string_view subject, std::string_view error) const;
 
   // These describe the server as it was at the last connection.
+  const std::string& info() const { return info_; }
   std::string title() const;
   bool is_valkey() const;
   bool keeps_acknowledged_writes() const;  // through a failover

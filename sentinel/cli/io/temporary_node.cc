@@ -79,7 +79,7 @@ Result<> TemporaryNode::await_loading(ProgressLine& progress) {
     const auto replies = connection_->exchange(questions, Seconds(0));
     if (!replies) {
       connection_.reset();
-    } else if (!replies->back().text.starts_with("LOADING")) {
+    } else if (!is_passing_refusal(replies->back().text)) {
       return {};
     } else if (const std::string_view share = info_value(replies->front().text, "loading_loaded_perc");
                !share.empty()) {

@@ -96,10 +96,12 @@ TEST_F(RetrievalTest, StopsBeforeAFlushAndNamesItsDatabase) {
   base("rdb");
   const std::string before = set_ + encoded({"SELECT", "5"});
   segment(before + encoded({"FLUSHDB"}), Flush{100, std::ssize(before)});
-  EXPECT_EQ(restore({.before_flush = true}).value().flushed_database, 5);
+  EXPECT_EQ(restore({.before_flush = true}).value().flushed_databases, std::set{5});
   EXPECT_EQ(restored("incr.aof"), encoded({"SELECT", "0"}) + before);
+  segment(encoded({"FLUSHDB"}) + encoded({"SELECT", "2"}) + encoded({"FLUSHDB"}), Flush{now_, offset_});
+  EXPECT_EQ(restore({.before_flush = true}).value().flushed_databases, (std::set{2, 5}));
   segment(encoded({"FLUSHDB"}) + encoded({"FLUSHALL"}), Flush{now_, offset_});
-  EXPECT_EQ(restore({.before_flush = true}).value().flushed_database, std::nullopt);
+  EXPECT_EQ(restore({.before_flush = true}).value().flushed_databases, std::set<int>());
 }
 
 TEST_F(RetrievalTest, AnOlderBaseMakesUpForADamagedOne) {

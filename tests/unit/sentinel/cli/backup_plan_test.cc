@@ -45,27 +45,6 @@ TEST(CliBackupPlan, RefusesATimeThatIsAmbiguousOrDoesNotExist) {
   }
 }
 
-TEST(CliBackupPlan, WaitsOnlyForWhatTheArchiverIsAboutToStore) {
-  constexpr Second kNow = kThirdOfJanuary;
-  const auto waits = [](const archive::Moment& moment, Second newest_age, Second waited) {
-    return awaits_archiver(moment, kNow - newest_age, kNow, kNow + waited);
-  };
-  EXPECT_TRUE(waits({.at = kNow - 2}, 9, 0));
-  EXPECT_TRUE(waits({.at = kNow - 2}, 9, 15));
-  EXPECT_FALSE(waits({.at = kNow - 2}, 9, 18));
-  EXPECT_FALSE(waits({.at = kNow - 9}, 9, 0));
-  EXPECT_FALSE(waits({.at = kNow + 3600}, 9, 0));
-  EXPECT_FALSE(waits({.at = kNow - 2}, 3600, 0));  // No archiver runs.
-  EXPECT_FALSE(waits({}, 9, 0));
-
-  EXPECT_TRUE(waits({.before_flush = true}, 0, 0));
-  EXPECT_TRUE(waits({.before_flush = true}, 290, 4));
-  EXPECT_FALSE(waits({.before_flush = true}, 290, 6));
-  EXPECT_FALSE(waits({.before_flush = true}, -1, 2));
-  EXPECT_FALSE(waits({.at = kNow - 60, .before_flush = true}, 9, 0));
-  EXPECT_TRUE(waits({.at = kNow + 3600, .before_flush = true}, 9, 0));
-}
-
 TEST(CliBackupPlan, TakesWhatIsNotGivenFromThisHostsArchiver) {
   const std::vector<Service> one = {archiver_with("archive-to store:shop\narchive-rclone-config r.conf\n")};
   const auto fields = [](const Result<ArchivePlace>& place) {

@@ -16,16 +16,17 @@ ArchiveListing sample_listing() {
                     {first, kMidnight + 3900, kMidnight + 3929}},
           .flushes = {{first, kMidnight + 3910}},
           .abandoned = {{first, RunId::parse(std::string(RunId::kLength, 'c')).value(), kMidnight + 60}},
-          .bytes = 2048};
+          .bytes = 2048,
+          .base_bytes = {{first, 1024}}};
 }
 
 TEST(CliBackupText, ShowsSpansGapsFlushesAndAbandonedWrites) {
   EXPECT_EQ(listing_text(sample_listing(), kMidnight + 3935),
-            "FROM                     TO                       LENGTH  PERIOD\n"
-            "2027-01-03 00:00:00 UTC  2027-01-03 00:59:59 UTC  60 min  aaaaaaaa\n"
-            "2027-01-03 00:00:10 UTC  2027-01-03 00:00:19 UTC  10 s    bbbbbbbb\n"
-            "2027-01-03 01:00:00 UTC  2027-01-03 01:04:59 UTC  5 min   gap: cannot be restored\n"
-            "2027-01-03 01:05:00 UTC  2027-01-03 01:05:29 UTC  30 s    aaaaaaaa\n"
+            "FROM                     TO                       LENGTH  BASE    PERIOD\n"
+            "2027-01-03 00:00:00 UTC  2027-01-03 00:59:59 UTC  60 min  1.0 KB  aaaaaaaa\n"
+            "2027-01-03 00:00:10 UTC  2027-01-03 00:00:19 UTC  10 s    0 B     bbbbbbbb\n"
+            "2027-01-03 01:00:00 UTC  2027-01-03 01:04:59 UTC  5 min           gap: cannot be restored\n"
+            "2027-01-03 01:05:00 UTC  2027-01-03 01:05:29 UTC  30 s    1.0 KB  aaaaaaaa\n"
             "\nThe newest archived second is 2027-01-03 01:05:29 UTC (6 s ago). The files take 2.0 KB.\n"
             "\nFlushes, for --before-flush:\n"
             "  2027-01-03 01:05:10 UTC (25 s ago)\n"
@@ -40,8 +41,20 @@ TEST(CliBackupText, ShowsOnlyTheLastFlushesButGivesAllAsJson) {
   const Json json = listing_json(listing);
   EXPECT_EQ(json.at("flushes").size(), 25U);
   EXPECT_EQ(json.at("gaps").dump(), R"([{"first":1798938000,"last":1798938299}])");
-  EXPECT_EQ(json.at("spans").at(0).dump(),
-            R"({"group":"shop","period":"aaaaaaaa","first":1798934400,"last":1798937999})");
+  EXPECT_EQ(
+      json.at("spans").at(0).dump(),
+      R"({"group":"shop","period":"aaaaaaaa","first":1798934400,"last":1798937999,"owner":"","base_bytes":1024})");
+}
+
+TEST(CliBackupText, MarksPeriodsOfAnotherGroupAndInTheFuture) {
+  ArchiveListing listing = sample_listing();
+  listing.spans[1].period.owner = "lost";
+  listing.spans.push_back({{.id = "cccccccc"}, kMidnight + 9000, kMidnight + 9003});
+  EXPECT_THAT(listing_text(listing, kMidnight + 3935),
+              testing::AllOf(testing::HasSubstr("bbbbbbbb, of another group\n"),
+                             testing::HasSubstr("cccccccc, dated in the future\n"),
+                             testing::HasSubstr("second is 2027-01-03 01:05:29 UTC (6 s ago)")));
+  EXPECT_EQ(time_and_age(kMidnight + 300, kMidnight), "2027-01-03 00:05:00 UTC (in 5 min)");
 }
 
 TEST(CliBackupText, SaysWhenNothingCanBeRestored) {

@@ -76,6 +76,7 @@ TEST(CliRequest, RejectsMistakenArguments) {
            {"backup restore --before-flush --replace --suffix x", "either --replace or --suffix"},
            {"backup restore --before-flush --into a --output b", "only one of --into"},
            {"backup restore --before-flush --replace --output b", "cannot be combined"},
+           {"backup restore --before-flush --renew-ttl --output-aof b", "writes the archived expiries"},
            {"backup restore --before-flush --keys a --output-aof b", "writes all keys"},
            {"status db1", "does not take the argument 'db1'"},
            {"status --json=1", "takes no value"},

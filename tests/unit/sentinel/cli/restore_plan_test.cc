@@ -67,5 +67,32 @@ TEST(CliRestorePlan, ReadsInfo) {
   EXPECT_EQ(keys_in(kInfo), 37U);
 }
 
+TEST(CliRestorePlan, RefusesKeysThatDoNotFitIntoMaxmemory) {
+  const std::string info = "used_memory:900\r\nmaxmemory:1000\r\nmem_not_counted_for_evict:100\r\nmaxmemory_policy:";
+  EXPECT_TRUE(check_memory_room(info + "allkeys-lru", 200));
+  EXPECT_THAT(check_memory_room(info + "allkeys-lru", 201).error().text, testing::HasSubstr("--ignore-maxmemory"));
+  EXPECT_THAT(check_memory_room(info + "noeviction", 201).error().text, testing::EndsWith("with --keys."));
+  EXPECT_TRUE(check_memory_room("used_memory:900\r\nmaxmemory:0\r\n", 201));
+  EXPECT_TRUE(check_memory_room("used_memory:900\r\nmaxmemory:800\r\n", -1));
+}
+
+TEST(CliRestorePlan, CountsTheEvictionsOfOneProcess) {
+  EXPECT_EQ(evictions_between("run_id:a\nevicted_keys:3", "run_id:a\nevicted_keys:10"), 7U);
+  EXPECT_EQ(evictions_between("run_id:a\nevicted_keys:3", "run_id:b\nevicted_keys:10"), 0U);
+  EXPECT_EQ(evictions_between("run_id:a\nevicted_keys:3", "run_id:a\nevicted_keys:0"), 0U);
+}
+
+TEST(CliRestorePlan, SkipsOnlyAValueThatTheTargetCannotTake) {
+  for (const char* error : {"ERR DUMP payload version or checksum are wrong", "ERR Bad data format",
+                            "ERR Protocol error: invalid bulk length",
+                            "ERR Restoring this value is not supported with active-active replication"}) {
+    EXPECT_TRUE(is_refusal_of_value(error)) << error;
+  }
+  for (const char* error : {"OOM command not allowed", "MOVED 1 a:1",
+                            "NOPERM No permissions to access the 'Bad data format' key", "ERR unknown command"}) {
+    EXPECT_FALSE(is_refusal_of_value(error)) << error;
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::sentinel::cli
