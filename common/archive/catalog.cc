@@ -22,7 +22,7 @@ std::vector<Lineage> lineages_of(const std::vector<Period>& periods, std::string
   std::vector<Lineage> selected;
   for (const Period& period : periods) {
     for (Lineage& lineage : Lineage::all_of(period)) {
-      if (period.name.id.starts_with(branch)) {
+      if (period.name.id.starts_with(branch) || period.name.owner.starts_with(branch)) {
         selected.push_back(std::move(lineage));
         continue;
       }
@@ -105,7 +105,47 @@ std::unexpected<Error> unrestorable(const std::vector<Span>& spans, Second time)
               before ? "newest" : "oldest", time_text(before.value_or(after.value_or(0))));
 }
 
-// Fails if the archive also has another group's data for that time, such as that of a staging copy.
+// All that has been recorded of one owner.
+struct Recorded {
+  Second first = INT64_MAX, last = 0;
+  std::set<RunId> branches;
+
+  // One group has two owners if its archivers name it differently, and then they have a replication ID in common.
+  bool is_rival_of(const Recorded& other) const {
+    return first < other.last && other.first < last &&
+           std::ranges::none_of(branches, [&](const RunId& branch) { return other.branches.contains(branch); });
+  }
+};
+
+std::map<std::string, Recorded> recorded_by_owner(const std::vector<Lineage>& lineages) {
+  std::map<std::string, Recorded> owners;
+  for (const Lineage& lineage : lineages) {
+    Recorded& recorded = owners[lineage.period().name.owner];
+    recorded.first = std::min(recorded.first, lineage.segments().front().name.begin + 1);
+    recorded.last = std::max(recorded.last, lineage.segments().back().name.end);
+    for (const Segment& segment : lineage.segments()) recorded.branches.insert(segment.name.branch);
+  }
+  return owners;
+}
+
+Result<> check_no_rivals(const std::vector<Lineage>& lineages) {
+  const auto owners = recorded_by_owner(lineages);
+  std::string choices;
+  bool has_rivals = false;
+  for (const auto& entry : owners) {
+    const Recorded& recorded = entry.second;
+    has_rivals = has_rivals ||
+                 std::ranges::any_of(owners, [&](const auto& other) { return recorded.is_rival_of(other.second); });
+    choices += fmt::format("\n  --branch {}    from {} to {}", entry.first, time_text(recorded.first),
+                           time_text(recorded.last));
+  }
+  if (!has_rivals) return {};
+  return fail(
+      "Several groups with this name share the archive. Choose one of them. For a Holdfast group, the value is the beginning of group_id in INFO.{}",
+      choices);
+}
+
+// Fails if the archive has another dataset for that time. A copy of a group has the same owner as its original.
 Result<> check_unambiguous(const Candidate& chosen, const std::vector<Candidate>& others) {
   const auto competes = [&](const Candidate& other) { return !other.agrees_with(chosen); };
   if (std::ranges::none_of(others, competes)) return {};
@@ -154,21 +194,25 @@ Second RestorePlan::as_of() const {
   return std::min(time, (abandoned ? pieces[pieces.size() - 2] : last).segment.name.end);
 }
 
-Catalog::Catalog(std::span<const StoredFile> files, const std::string& group) {
-  std::map<std::string_view, std::vector<const StoredFile*>> directories;
-  for (const StoredFile& file : files) {
+Catalog::Catalog(std::vector<StoredFile> files, const std::string& group) {
+  std::map<std::string, std::vector<StoredFile*>> directories;
+  for (StoredFile& file : files) {
     const size_t slash = file.path.find('/');
-    if (slash != std::string::npos) directories[std::string_view(file.path).substr(0, slash)].push_back(&file);
+    if (slash != std::string::npos) directories[file.path.substr(0, slash)].push_back(&file);
   }
   for (const auto& [directory, contents] : directories) {
     const auto name = parse_period_name(directory);
     if (is_later_format(directory)) ++later_formats_;
     if (!name || (!group.empty() && name->group != group)) continue;
     Period period{*name, {}, {}};
-    for (const StoredFile* file : contents) {
+    period.segments.reserve(contents.size());
+    for (StoredFile* file : contents) {
       const std::string_view file_name = std::string_view(file->path).substr(directory.size() + 1);
-      if (const auto base = parse_base_name(file_name)) period.bases.push_back({*base, *file});
-      if (const auto segment = parse_segment_name(file_name)) period.segments.push_back({*segment, *file});
+      if (const auto base = parse_base_name(file_name)) {
+        period.bases.push_back({*base, std::move(*file)});
+      } else if (const auto segment = parse_segment_name(file_name)) {
+        period.segments.push_back({*segment, std::move(*file)});
+      }
     }
     std::ranges::sort(period.bases, {}, [](const Base& base) { return std::pair(base.name.offset, base.name.time); });
     std::ranges::sort(period.segments, {}, [](const Segment& segment) { return segment.name.number; });
@@ -216,6 +260,7 @@ Result<RestorePlan> Catalog::plan(const Moment& moment) const {
     return fail("The archive has no branch {}.", in_quotes(moment.branch));
   if (spans.empty()) return fail("The archive has no time that can be restored.");
 
+  if (auto checked = check_no_rivals(lineages); !checked) return std::unexpected(checked.error());
   if (moment.before_flush) {
     const auto flush = last_flush(lineages, moment.at.value_or(INT64_MAX));
     if (!flush) {
@@ -258,6 +303,11 @@ std::vector<DamagedFile> Catalog::missing_files() const {
     }
   }
   return missing;
+}
+
+void Catalog::drop_rivals_of(const std::string& owner) {
+  auto owners = recorded_by_owner(lineages_of(periods_));
+  std::erase_if(periods_, [&](const Period& period) { return owners[period.name.owner].is_rival_of(owners[owner]); });
 }
 
 void Catalog::forget(const std::string& path) {

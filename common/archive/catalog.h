@@ -38,7 +38,7 @@ struct Moment {
   // Without `before_flush`, nothing means the newest second. With it, this selects the last flush up to that second.
   std::optional<Second> at{};
   bool before_flush = false;
-  std::string branch{};  // "", or the beginning of a replication ID or of a period's ID
+  std::string branch{};  // "", or the beginning of a replication ID, of a period's ID or of an owner
 };
 
 // An entry of a segment's index: the last whole transaction that had arrived when that second began ends at this offset.
@@ -69,7 +69,7 @@ struct RestorePlan {
 class Catalog {
  public:
   // Ignores the files that do not belong to an archive, and those of other groups unless `group` is empty.
-  explicit Catalog(std::span<const StoredFile> files, const std::string& group = "");
+  explicit Catalog(std::vector<StoredFile> files, const std::string& group = "");
 
   const std::vector<Period>& periods() const { return periods_; }  // the oldest first
   size_t later_formats() const { return later_formats_; }  // the number of periods that this version cannot read
@@ -84,6 +84,9 @@ class Catalog {
 
   // Returns the files whose absence the others reveal.
   std::vector<DamagedFile> missing_files() const;
+  // Two groups with one name may share a location, as production and staging do. They are rivals if they were recorded at
+  // the same time, and plan() then needs a branch. This leaves out the rivals of one owner, but not a lost group before it.
+  void drop_rivals_of(const std::string& owner);
   // Continues as if this file were missing.
   void forget(const std::string& path);
 

@@ -138,7 +138,9 @@ void Archiver::find_source(const Uploader::Status& uploads) {
   if (const auto choice = chooser_.choose(recorder_.position(second()), clock_.now())) {
     if (choice->continues || uploads.waiting_bytes < spool_limit()) return follow(*choice);
     warn_once("The spool has no room for a full sync. Nothing more is archived until uploads work again.");
-  } else if (clock_.now() - followed_ >= kQuietSearch && !chooser_.has_candidate(clock_.now())) {
+  } else if (clock_.now() >= std::max(followed_ + kQuietSearch, next_search_warning_) &&
+             !chooser_.has_candidate(clock_.now())) {
+    next_search_warning_ = clock_.now() + kQuietSearch;
     warn_once(fmt::format("There is no node to follow, so nothing is being archived ({}).", survey_.describe()));
   }
 }

@@ -58,7 +58,7 @@ class Archiver {
   bool behind_ = false;
   std::unique_ptr<http::Server> http_;
   net::Timer timer_;
-  Instant next_second_{}, followed_{};
+  Instant next_second_{}, followed_{}, next_search_warning_{};
   std::optional<Instant> stop_by_;
   std::string last_warning_;
 };

@@ -130,9 +130,9 @@ Result<> Uploader::maintain(archive::Store& store) {
   const archive::Second newest = status_.newest;
   const bool base_waits = !later_bases_.empty();
   lock.unlock();
-  const auto files = store.list();
+  auto files = store.list();
   if (!files) return std::unexpected(files.error());
-  const archive::Catalog catalog(*files, period.group);
+  const archive::Catalog catalog(*std::move(files), period.group);
   archive::Second stored = 0;
   for (const archive::Span& span : catalog.spans()) {
     if (span.period == period) stored = span.last;

@@ -126,6 +126,29 @@ TEST_F(CatalogTest, DifferentDatasetsForOneTimeNeedABranch) {
   EXPECT_EQ(plan({102}).period.id, "dddddddd");
 }
 
+TEST_F(CatalogTest, GroupsThatWereRecordedAtTheSameTimeAreNeverMixedUp) {
+  period_.owner = "1111111111111111";  // a lost group
+  base('c', 0);
+  segment('c', 10, 20, 0, 10);
+  another_period();
+  period_.owner = "2222222222222222";
+  base('a', 0);
+  segment('a', 100, 110, 0, 10, Flush{109, 5});
+  EXPECT_EQ(plan({}).time, 110);
+  another_period();
+  period_.owner = "3333333333333333";
+  base('b', 0);
+  segment('b', 103, 130, 0, 10, Flush{129, 5});
+  for (const Moment& moment : {Moment{}, Moment{120}, Moment{.before_flush = true}}) {
+    EXPECT_THAT(refusal(moment), HasSubstr("--branch 2222222222222222"));
+  }
+  EXPECT_EQ(plan({.branch = "2222"}).time, 110);
+  Catalog own(files_);
+  own.drop_rivals_of("2222222222222222");
+  EXPECT_EQ(own.plan({.before_flush = true}).value().time, 109);
+  EXPECT_TRUE(own.plan({15}));
+}
+
 TEST_F(CatalogTest, OtherGroupsAndLaterFormatsAreLeftOut) {
   base('a', 0);
   files_.push_back({"shop_later.v2/file", 1});
