@@ -101,6 +101,8 @@ std::string_view role_in_words(char role) {
       return "sentinel";
     case 'P':
       return "proxy";
+    case 'A':
+      return "archiver";
     default:
       return "primary";
   }
