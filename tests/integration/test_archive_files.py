@@ -50,8 +50,7 @@ def test_retention_deletes_only_the_expired_files_of_its_own_group(space: Worksp
         archiver.start()
         poll(lambda: archiver.process.log().count("Fetched a new base") == bases, 60, f"the base of day {day}")  # noqa: B023
         node.pipeline([("SET", "day", day)])
-        days.append((next_second() + ahead, digest_of(node)))
-        archiver.finish(days[-1][0])
+        days.append((archiver.settle(node, ahead), digest_of(node)))
 
     def is_expired() -> bool:
         return not {second for second, _ in days[:2]} & set(archiver.listed_seconds())
@@ -72,9 +71,7 @@ def test_the_archiver_replaces_a_base_that_the_store_has_lost(space: Workspace) 
     next(path for path in archiver.files() if path.suffix == ".rdb").unlink()
     archiver.start()
     poll(lambda: "Fetched a new base" in archiver.process.log(), 60, "a new base")
-    second = next_second()
-    archiver.finish(second)
-    assert archiver.restored_digest(second) == digest_of(node)
+    assert archiver.restored_digest(archiver.settle(node)) == digest_of(node)
 
 
 def test_retention_makes_room_in_a_store_that_refuses_uploads(space: Workspace) -> None:

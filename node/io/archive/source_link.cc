@@ -16,7 +16,7 @@ constexpr Seconds kLongestSilence{60};  // the default of repl-timeout
 constexpr size_t kLongestReplyLine = size_t{64} << 10;
 constexpr size_t kReadBytes = size_t{256} << 10;
 // Waking up for each packet would cost more than all other work. This process has nothing urgent to do meanwhile.
-constexpr Millis kGatherTime{4};
+constexpr Millis kGatherTime{20};
 
 }  // namespace
 

@@ -1,8 +1,7 @@
 """An archiver as a real process, and the verbs of `holdfast backup` on its archive.
 
     archiver = Archiver(space, nodes=[node]).start()  # or sentinels=..., group=...; s3=S3Server(space) for a bucket
-    second = next_second()                            # The data at this second has every write so far.
-    archiver.wait_archived(second)
+    second = archiver.settle(node)
     assert archiver.restored_digest(second) == digest_of(node)
 """
 
@@ -123,6 +122,15 @@ class Archiver:
             return any(span["last"] >= second for span in self.listing()["spans"])
 
         poll(stored, 120, f"{self.name} has stored the second {second}", 0.1)
+
+    def settle(self, node: Member, ahead: int = 0) -> int:
+        """Stops the archiver once it has stored the node's data, and returns a second that has it. Its clock is `ahead` by so much."""
+
+        def complete() -> int | None:
+            self.finish(second := next_second() + ahead)
+            return second if self.restored_digest(second) == digest_of(node) else None  # A write may have arrived late.
+
+        return poll(complete, 120, "the archive has all writes")
 
     def backup(self, verb: str, *arguments: object, check: bool = True, stdin: str = "") -> subprocess.CompletedProcess:
         """Runs `holdfast backup` with the archiver's config file. The result's `stdout` has both output streams."""
