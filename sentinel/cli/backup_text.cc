@@ -98,7 +98,7 @@ std::string listing_text(const ArchiveListing& listing, archive::Second now) {
     text += fmt::format("The files take {}.\n", page::size_words(listing.bytes));
   }
   text += flushes_text(listing.flushes, now);
-  if (!listing.abandoned.empty()) text += "\nWrites that a failover discarded:\n";
+  if (!listing.abandoned.empty()) text += "\nBranches that a failover abandoned, with any writes that it discarded:\n";
   for (const archive::AbandonedBranch& abandoned : listing.abandoned) {
     text += fmt::format("  --branch {} --at '{}'\n", abandoned.branch.view().substr(0, kBranchDigits),
                         archive::time_text(abandoned.last));

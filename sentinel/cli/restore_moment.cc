@@ -44,7 +44,7 @@ std::string future_note(const ArchiveListing& listing, Second now) {
   return "Some periods are dated in the future, so the archiver's clock or this host's has been wrong.\n";
 }
 
-Result<ChosenMoment> choose_latest(const ArchiveListing& listing, Second now) {
+Result<ChosenMoment> choose_latest(const ArchiveListing& listing, const archive::Moment& asked, Second now) {
   std::vector<archive::Span> spans = listing.spans;
   std::ranges::stable_sort(spans, std::ranges::greater(), &archive::Span::last);
   const archive::Span* newest = listing.newest(now);
@@ -58,10 +58,10 @@ Result<ChosenMoment> choose_latest(const ArchiveListing& listing, Second now) {
   if (previous != spans.end() && previous->period.owner != newest->period.owner) {
     return fail(
         "The newest period belongs to another group than the one before it, as when a new group has replaced a lost "
-        "one.\nChoose the time to restore:{}",
+        "one, or two groups share a location.\nChoose the time to restore:{}",
         last_times_text(spans, listing, now));
   }
-  if (future.empty()) return ChosenMoment{{.at = newest->last}};
+  if (future.empty()) return ChosenMoment{{.at = newest->last, .branch = asked.branch}};
   return ChosenMoment{{.at = newest->last, .branch = newest->period.id}, future + "They are ignored.\n"};
 }
 
@@ -116,16 +116,15 @@ bool awaits_archiver(const ArchiveListing& listing, const archive::Moment& asked
 }
 
 Result<ChosenMoment> choose_moment(const ArchiveListing& listing, const archive::Moment& asked, Second started) {
-  if (!asked.before_flush) {
-    const bool is_named = asked.at || !asked.branch.empty() || listing.spans.empty();
-    return is_named ? ChosenMoment{asked} : choose_latest(listing, started);
-  }
   ArchiveListing selected = listing;
-  const auto is_other = [&](const auto& entry) { return !entry.period.id.starts_with(asked.branch); };
+  const auto is_other = [&](const auto& entry) {
+    return !entry.period.id.starts_with(asked.branch) && !entry.period.owner.starts_with(asked.branch);
+  };
   std::erase_if(selected.spans, is_other);
   std::erase_if(selected.flushes, is_other);
-  // Otherwise the branch is a replication ID, whose flushes only the catalog knows.
-  return selected.spans.empty() ? ChosenMoment{asked} : choose_flush(selected, asked, started);
+  // The branch may be a replication ID, whose seconds only the catalog knows.
+  if (selected.spans.empty() || (asked.at && !asked.before_flush)) return ChosenMoment{asked};
+  return asked.before_flush ? choose_flush(selected, asked, started) : choose_latest(selected, asked, started);
 }
 
 }  // namespace holdfast::sentinel::cli

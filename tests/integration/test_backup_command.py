@@ -230,6 +230,33 @@ def test_an_old_flush_needs_its_time_if_a_later_one_may_be_missing(command: Comm
     assert "another flush" in command.run(*options, "--at", text.split("--at '")[1].split("'")[0])
 
 
+def test_groups_that_share_a_name_and_a_location_are_kept_apart(space: Workspace) -> None:
+    nodes = [space.node(name, SOURCE) for name in ("production", "staging")]
+    location, archivers = str(space.subfolder("shared")), []
+    for name, node in zip(("production", "staging"), nodes):
+        node.pipeline([("SET", "group", name)])
+        archivers.append(Archiver(space, nodes=[node], name=f"{name}-archiver", location=location).start())
+        poll(lambda: archivers[-1].metric("newest_timestamp_seconds"), 60, "the archive has the base", 0.1)
+    first = next_second()
+    poll(lambda: time.time() > first + 2, 10, "both groups have been recorded for some seconds", 0.1)
+    for node in nodes:
+        node.pipeline([("FLUSHALL",)])
+        next_second()
+    poll(lambda: len(list(pathlib.Path(location).glob("*/*_flush_*.zst"))) == 2, 60, "the archive has both flushes", 0.1)
+    production, staging = archivers
+    flush = ("--before-flush", "--at", f"@{next_second()}", "--yes")
+    for archiver in archivers:
+        archiver.stop()
+    production.backup("restore", *flush)
+    assert nodes[0].pipeline([("GET", "group")]) == ["production"]
+
+    elsewhere, target = Command(space, location, first), space.node("target", SOURCE)
+    assert "--branch" in elsewhere.into(target, status=1)
+    (owner,) = {span["owner"] for span in staging.listing()["spans"]}
+    production.backup("restore", *flush, "--branch", owner, "--into", address(target))
+    assert target.pipeline([("GET", "group")]) == ["staging"]
+
+
 def test_a_quick_user_gets_the_flush_that_has_just_happened(space: Workspace) -> None:
     node = space.node("node", SOURCE)
     archiver = Archiver(space, nodes=[node]).start()
@@ -306,10 +333,10 @@ def test_expired_keys_come_back_with_the_time_to_live_that_they_had(space: Works
 
 @pytest.mark.skipif(available() is not None, reason=str(available()))
 def test_temporary_files_leave_room_on_the_disk(command: Command) -> None:
-    small = 'mount -t tmpfs -o size=100m tmpfs "$TMPDIR" && fallocate -l 89m "$TMPDIR/member" && exec "$@"'
+    small = 'mount -t tmpfs -o size=100m tmpfs "$TMPDIR" && fallocate -l 94m "$TMPDIR/member" && exec "$@"'
     restore = [BIN / "holdfast", "backup", "restore", command.location, "--at", f"@{command.second}", "--output", command.space.folder / "out"]
     process = command.space.run("restore", ["unshare", "-m", "sh", "-c", small, "sh", *restore], env=command.environment)
-    assert process.wait_exit(60) == 1 and "less than 10 MB free" in process.log() and "set TMPDIR" in process.log()
+    assert process.wait_exit(60) == 1 and "less than 5 MB free" in process.log() and "set TMPDIR" in process.log()
 
 
 def test_it_logs_in_over_tls(command: Command, history: History, space: Workspace) -> None:
@@ -435,4 +462,5 @@ def test_the_archive_of_a_shard_is_restored_only_into_that_shard(space: Workspac
 def test_a_type_that_holdfast_is_missing_points_to_the_aof(space: Workspace) -> None:
     node = space.node("redis", SOURCE, kind=str(newer_server("redis=8.8.0")))
     node.pipeline([("ARSET", "array", 0, "a")])
-    assert "--output-aof" in own_archive(space, node).restore("--output", space.folder / "out.rdb", status=1)
+    text = own_archive(space, node).restore("--output", space.folder / "out.rdb", status=1)
+    assert "--output-aof" in text and "redis-version" not in text

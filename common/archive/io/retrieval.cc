@@ -9,6 +9,7 @@
 #include "common/archive/segment_file.h"
 #include "common/base/first_error.h"
 #include "common/fs/file_system.h"
+#include "common/fs/spare_room.h"
 
 namespace holdfast::archive {
 
@@ -38,7 +39,10 @@ class FileWalk {
       for (const StoredFile& file : files.subspan(next, batch.size())) bytes += file.size;
       if (store_.downloads() && !outside(require_room(scratch_, bytes))) return std::unexpected(*failure_);
       const auto root = store_.fetch(batch, scratch_);
-      if (!root) return fail("Cannot download from the archive: {}", root.error().text);
+      if (!root) {
+        return fail("Cannot download from the archive: {}\nIf the remote is encrypted, check its passphrase.",
+                    root.error().text);
+      }
       for (const std::string& path : batch) {
         if (damaged.empty() || on_damage == OnDamage::go_on) {
           const Result<> result = read_file(join_path(*root, path), next, read);
@@ -176,11 +180,10 @@ std::unexpected<Error> refusal(const std::vector<DamagedFile>& damaged, const Er
 
 Result<> require_room(const std::string& directory, uint64_t bytes) {
   const auto space = PosixFileSystem().space(directory);
-  if (!space || space->total == 0) return {};
-  const uint64_t reserve = std::min(space->total / 10, uint64_t{1} << 30);
-  if (space->available >= reserve && space->available - reserve >= bytes) return {};
-  return std::unexpected(
-      Error{fmt::format("The files would leave less than {} MB free for other programs.", reserve >> 20), ENOSPC});
+  if (!space || space->total == 0 || bytes <= spare_bytes(*space)) return {};
+  return std::unexpected(Error{
+      fmt::format("The files would leave less than {} MB free for other programs.", reserved_bytes(*space) / 1'000'000),
+      ENOSPC});
 }
 
 Result<Retrieved> retrieve(Store& store, Catalog catalog, const Moment& moment, const std::string& directory,

@@ -26,6 +26,12 @@ std::string installed_config_for(const std::string& location) {
   return remote && !remote->empty() && RcloneConfig(read_whole_file(fs, path).value_or("")).has(*remote) ? path : "";
 }
 
+std::optional<archive::PeriodName> period_recorded_in(const std::string& archiver_directory) {
+  PosixFileSystem fs;
+  const std::string recording = read_whole_file(fs, join_path(archiver_directory, "spool/recording")).value_or("");
+  return archive::parse_period_name(std::string_view(recording).substr(0, recording.find_first_of(" \n")));
+}
+
 }  // namespace
 
 Result<OpenedArchive> OpenedArchive::open(const Request& request) {
@@ -42,7 +48,10 @@ Result<OpenedArchive> OpenedArchive::open(const Request& request) {
   catch_interruptions();
   OpenedArchive opened{.place = *place};
   for (const Service& service : *services) {
-    if (service.config.has("archive-to")) opened.archiver_directory = service.data_directory();
+    if (!service.config.has("archive-to")) continue;
+    opened.archiver_directory = service.data_directory();
+    const auto period = period_recorded_in(opened.archiver_directory);
+    if (period && request.branch.empty()) opened.own_periods.push_back(*period);
   }
   opened.store = archive::open_store(
       {.location = place->location, .rclone_config = place->rclone_config, .cancelled = &interruption_flag()});
@@ -58,6 +67,9 @@ Result<> OpenedArchive::list_again() {
   if (!group) return std::unexpected(group.error());
   place.group = *group;
   catalog = archive::Catalog(*files, place.group);
+  for (const archive::PeriodName& own : own_periods) {
+    if (own.group == place.group) catalog.drop_rivals_of(own.owner);
+  }
   return {};
 }
 

@@ -18,6 +18,8 @@ namespace holdfast::sentinel::cli {
 struct OpenedArchive {
   ArchivePlace place;
   std::string archiver_directory;  // "" unless this host has an archiver
+  std::vector<archive::PeriodName>
+      own_periods;  // those that this host's archivers are recording, unless --branch chooses
   std::unique_ptr<archive::Store> store;
   archive::Catalog catalog{{}};  // of one group
 

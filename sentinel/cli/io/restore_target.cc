@@ -166,7 +166,8 @@ Result<> RestoreTarget::select(int database) {
 
 Result<Replies> RestoreTarget::exchange(const CommandBatch& commands) {
   Result<Replies> replies;
-  Seconds patience = kTargetPatience;
+  // A server takes long to load a large value, and sending it again would block that server once more.
+  Seconds patience = kTargetPatience + Seconds(commands.bytes().size() >> 20);
   repeated_ = false;
   const Result<> outcome = persist([&]() -> Attempt {
     if (!connection_) {

@@ -158,7 +158,10 @@ std::string TemporaryNode::last_log_lines() const {
   PosixFileSystem fs;
   const std::string log = read_whole_file(fs, join_path(directory_, kTemporaryLog)).value_or("");
   std::vector<std::string_view> lines = split(log, '\n');
-  std::erase(lines, "");
+  // Advice on the node's configuration does not apply to this one.
+  std::erase_if(lines, [](std::string_view line) {
+    return line.empty() || line.contains("'redis-version ") || line.contains("no config file specified");
+  });
   std::string text;
   for (std::string_view line : std::span(lines).last(std::min(lines.size(), kShownLogLines))) {
     if (const size_t level = line.find(" # "); level != std::string_view::npos) line.remove_prefix(level + 3);

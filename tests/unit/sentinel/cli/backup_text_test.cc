@@ -30,7 +30,7 @@ TEST(CliBackupText, ShowsSpansGapsFlushesAndAbandonedWrites) {
             "\nThe newest archived second is 2027-01-03 01:05:29 UTC (6 s ago). The files take 2.0 KB.\n"
             "\nFlushes, for --before-flush:\n"
             "  2027-01-03 01:05:10 UTC (25 s ago)\n"
-            "\nWrites that a failover discarded:\n"
+            "\nBranches that a failover abandoned, with any writes that it discarded:\n"
             "  --branch cccccccccccc --at '2027-01-03 00:01:00 UTC'\n");
 }
 

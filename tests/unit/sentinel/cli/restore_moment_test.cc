@@ -92,7 +92,7 @@ TEST(CliRestoreMoment, DoesNotTakeTheGroupThatReplacedALostOneForTheLatest) {
   ArchiveListing listing = archive_with({recorded(-9000, -600), recorded(-60, -30, "bb", "new")});
   EXPECT_THAT(choice(listing, {}), AllOf(StartsWith("refused"), HasSubstr("--at '2027-01-03 11:50:00 UTC' --branch aa"),
                                          HasSubstr("--at '2027-01-03 11:59:30 UTC' --branch bb")));
-  EXPECT_TRUE(choose_moment(listing, {.branch = "aa"}, kNoon));
+  for (const char* branch : {"aa", "sho"}) EXPECT_EQ(choice(listing, {.branch = branch}), "-600 ");
   listing.spans.push_back(recorded(-29, -2, "cc", "new"));  // DATASET RESTORE has begun another period.
   EXPECT_EQ(choice(listing, {}), "-2 ");
 }
