@@ -59,7 +59,7 @@ def history() -> Iterator[History]:
         archiver = Archiver(space, nodes=[node], group="shop").start()
         fill(node)
         node.pipeline([("ACL", "SETUSER", "reports", "on", ">secret", "~*", "+@read")])
-        filled = settle(archiver, node)
+        filled = archiver.settle(node)
         digest = digest_of(node)
         archiver.start()
         node.pipeline([("SELECT", 3), ("FLUSHDB",)])
@@ -69,16 +69,6 @@ def history() -> Iterator[History]:
         poll(lambda: len(archiver.listing()["flushes"]) == 2, 60, "the archive has the FLUSHALL", 0.1)
         archiver.stop()
         yield History(archiver.location, filled, flushed, digest)
-
-
-def settle(archiver: Archiver, node: Server) -> int:
-    """Stops the archiver once it has stored the node's data, and returns a second that has it. A write may arrive late."""
-
-    def complete() -> int | None:
-        archiver.finish(second := next_second())
-        return second if archiver.restored_digest(second) == digest_of(node) else None
-
-    return poll(complete, 120, "the archive has all writes")
 
 
 @contextlib.contextmanager
@@ -428,7 +418,7 @@ def test_the_archive_of_a_site_is_restored(space: Workspace) -> None:
         archiver = Archiver(space, nodes=[paris.primary]).start()
         virginia("INCRBY", "cart:2", 5)
         poll(lambda: paris("GET", "cart:2"), 30, "the write reaches the other site")
-        command = Command(space, archiver.location, settle(archiver, paris.primary))
+        command = Command(space, archiver.location, archiver.settle(paris.primary))
         assert "Wrote 2 keys" in command.restore("--output", space.folder / "carts.rdb", "--keys", "cart:*")
         assert "Warning" not in command.restore("--output", space.folder / "renewed.rdb", "--renew-ttl")
         paris("FLUSHALL")
