@@ -118,9 +118,11 @@ void Recorder::advance(Second to) {
 }
 
 bool Recorder::due() const {
-  // An operator who has flushed by accident will ask for this segment within seconds.
+  // An operator who has flushed by accident will ask for this segment within seconds. The restore also needs to know that no
+  // later flush has followed, although the applications may have been stopped.
   const archive::SegmentName& name = open_->name;
-  return name.flush || name.end - name.begin >= (open_->has_write ? limits_.with_write : limits_.idle);
+  const bool urgent = open_->has_write || name.end < last_flush_ + limits_.after_flush;
+  return name.flush || name.end - name.begin >= (urgent ? limits_.with_write : limits_.idle);
 }
 
 Result<> Recorder::disconnect(Second now) {
@@ -139,6 +141,7 @@ Result<> Recorder::complete_segment() {
   recording_.segments = name.number;
   recording_.position = {name.branch, name.to};
   recording_.end = name.end;
+  if (name.flush) last_flush_ = name.flush->time;
   auto completed = spool_.complete_segment(name, open_->index, recording_);
   open_ = OpenSegment{{name.number + 1, name.end, name.end, name.branch, name.to, name.to}};
   open_->has_write = name.from < recording_.base.offset;  // A base serves only the segments that begin after it.

@@ -22,6 +22,7 @@ class Recorder {
 
   struct Limits {
     Second with_write = 10, idle = 300;  // how long a segment stays open
+    Second after_flush = 3600;           // For this long, an idle segment is treated like one with a write.
     int64_t segment_bytes = int64_t{64} << 20;
     size_t held_bytes = size_t{1} << 20;  // of an incomplete transaction
     Second base_age = 86'400;
@@ -79,6 +80,7 @@ class Recorder {
   TransactionScanner scanner_{0};
   StreamClock clock_;
   std::string held_;  // an incomplete transaction, which may belong to the next segment
+  Second last_flush_ = INT32_MIN;
   bool base_lost_ = false, malformed_ = false;
 };
 

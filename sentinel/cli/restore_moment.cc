@@ -17,6 +17,7 @@ constexpr Second kFlushDelay = 5, kWriteDelay = 20;
 constexpr Second kIdleDelay = 330;  // An archive that is further behind has no working archiver.
 constexpr Second kClockSkew = 5;
 constexpr Second kNearbyFlush = 600;
+constexpr size_t kOfferedPeriods = 10;
 
 std::optional<Second> last_flush_up_to(const ArchiveListing& listing, Second limit) {
   std::optional<Second> found;
@@ -26,12 +27,12 @@ std::optional<Second> last_flush_up_to(const ArchiveListing& listing, Second lim
   return found;
 }
 
-// Returns a line for each period that is dated in the future, and for the newest other period of each group.
+// Returns a line for each of the newest periods.
 std::string last_times_text(const std::vector<archive::Span>& newest_first, const ArchiveListing& listing, Second now) {
   std::string text;
   std::set<std::string> shown;
   for (const archive::Span& span : newest_first) {
-    if (!shown.insert(is_future(span.last, now) ? span.period.id : span.period.owner).second) continue;
+    if (shown.size() == kOfferedPeriods || !shown.insert(span.period.id).second) continue;
     text += fmt::format("\n  --at '{}' --branch {}    {}, with a base of {}", archive::time_text(span.last),
                         span.period.id, age_words(span.last, now), page::size_words(listing.base_size(span.period)));
   }
@@ -44,6 +45,19 @@ std::string future_note(const ArchiveListing& listing, Second now) {
   return "Some periods are dated in the future, so the archiver's clock or this host's has been wrong.\n";
 }
 
+// Periods that overlap the newest one are those of other archivers, and say nothing about a loss.
+bool may_follow_a_loss(const archive::Span& newest, std::vector<archive::Span> newest_first,
+                       const ArchiveListing& listing) {
+  constexpr uint64_t kNearlyEmptyBase = 1024;
+  std::erase_if(newest_first,
+                [&](const archive::Span& span) { return span.last > newest.first || span.period == newest.period; });
+  if (newest_first.empty()) return false;
+  const uint64_t base = listing.base_size(newest.period);
+  return newest_first.front().period.owner != newest.period.owner || base < kNearlyEmptyBase ||
+         std::ranges::any_of(
+             newest_first, [&](const archive::Span& span) { return base < listing.base_size(span.period) / 2; });
+}
+
 Result<ChosenMoment> choose_latest(const ArchiveListing& listing, const archive::Moment& asked, Second now) {
   std::vector<archive::Span> spans = listing.spans;
   std::ranges::stable_sort(spans, std::ranges::greater(), &archive::Span::last);
@@ -53,12 +67,9 @@ Result<ChosenMoment> choose_latest(const ArchiveListing& listing, const archive:
   if (newest == nullptr || (!future.empty() && newest->last < now - kIdleDelay)) {
     return fail("{}Choose the time to restore:{}", future, last_times_text(spans, listing, now));
   }
-  const auto previous = std::ranges::find_if(
-      spans, [&](const archive::Span& span) { return span.last <= newest->last && span.period != newest->period; });
-  if (previous != spans.end() && previous->period.owner != newest->period.owner) {
+  if (may_follow_a_loss(*newest, spans, listing)) {
     return fail(
-        "The newest period belongs to another group than the one before it, as when a new group has replaced a lost "
-        "one, or two groups share a location.\nChoose the time to restore:{}",
+        "The newest period belongs to another group than the one before it, or began with little or no data. That happens when a lost group has come back empty.\nChoose the time to restore:{}",
         last_times_text(spans, listing, now));
   }
   if (future.empty()) return ChosenMoment{{.at = newest->last, .branch = asked.branch}};
@@ -99,7 +110,7 @@ Result<ChosenMoment> choose_flush(const ArchiveListing& listing, const archive::
     notes += fmt::format("There was another flush {} earlier. For the data before it, use: --before-flush --at '{}'\n",
                          seconds_words(*flush - *earlier), archive::time_text(*earlier));
   }
-  return ChosenMoment{{*flush, true, asked.branch}, notes};
+  return ChosenMoment{{flush, true, asked.branch}, notes};
 }
 
 }  // namespace

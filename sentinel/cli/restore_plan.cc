@@ -128,7 +128,7 @@ bool is_refusal_of_value(std::string_view error) {
 std::string_view remedy_for_refusal(std::string_view error) {
   if (error.starts_with("OOM")) return "Raise the target's maxmemory, or restore fewer keys with --keys.";
   if (error.starts_with("MOVED") || error.starts_with("ASK")) {
-    return "Another shard of the cluster has this key. Use --into with that shard's primary, and choose its keys with --keys.";
+    return "Another shard of the cluster has this key. Run the command again, also with --into and that shard's primary.";
   }
   if (error.starts_with("NOAUTH") || error.starts_with("WRONGPASS")) {
     return "Give its password with --password-file or REDISCLI_AUTH.";

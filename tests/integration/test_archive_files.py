@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import shutil
 import tarfile
 
 import pytest
@@ -96,3 +97,19 @@ def test_retention_makes_room_in_a_store_that_refuses_uploads(space: Workspace) 
     assert archiver.metric("spool_bytes") > 0
     poll(lambda: archiver.metric("newest_timestamp_seconds") >= new, 60, "the metric has the store's newest second")
     archiver.kill()
+
+
+def test_a_new_location_gets_a_base_although_files_were_waiting_for_the_old_one(space: Workspace) -> None:
+    node = space.node("node", SOURCE)
+    archiver = Archiver(space, nodes=[node])
+    archiver.start().finish(next_second())
+    shutil.rmtree(archiver.location)
+    pathlib.Path(archiver.location).write_text("This is not a directory, so uploads fail.")
+    archiver.start()
+    node.pipeline([("FLUSHALL",), ("SET", "key", "value")])
+    poll(lambda: archiver.metric("upload_failures_total"), 60, "an upload fails")
+    archiver.kill()
+    archiver.conf.write_text(archiver.conf.read_text() + f"archive-to {space.subfolder('moved')}\n")
+    archiver.start()
+    poll(lambda: "Fetched a new base" in archiver.process.log(), 60, "a new base")
+    assert archiver.restored_digest(archiver.settle(node)) == digest_of(node)

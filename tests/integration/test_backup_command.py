@@ -128,9 +128,9 @@ def address(server: Server) -> str:
     return f"127.0.0.1:{server.port}"
 
 
-def own_archive(space: Workspace, node: Server) -> Command:
+def own_archive(space: Workspace, node: Server, name: str = "own") -> Command:
     """Archives what the node has now."""
-    archiver = Archiver(space, nodes=[node]).start()
+    archiver = Archiver(space, nodes=[node], name=name, location=str(space.subfolder(f"{name}-archive"))).start()
     archiver.finish(second := next_second())
     return Command(space, archiver.location, second)
 
@@ -439,12 +439,17 @@ def test_it_waits_for_a_second_that_is_not_archived_yet(space: Workspace) -> Non
 
 
 @pytest.mark.long
-def test_the_archive_of_a_shard_is_restored_only_into_that_shard(space: Workspace) -> None:
+def test_each_shard_gets_the_keys_of_its_slots(space: Workspace) -> None:
     nodes = Cluster(space, kinds=(HOLDFAST,) * 3, timeout=60_000).create(replicas=0).nodes
-    nodes[0].pipeline([("SET", "b", "in slot 3300")])
-    command = own_archive(space, nodes[0])
+    source = space.node("source", SOURCE)
+    source.pipeline([("SET", "b", "in slot 3300"), ("SET", "c", "in slot 7365")])
+    command = own_archive(space, source)
+    for node in nodes[:2]:
+        text = command.into(node, status=1)
+        assert "Created 1 key." in text and "MOVED" in text and node.pipeline([("DBSIZE",)]) == [1]
+    assert "nothing to change" in command.into(nodes[2], status=1)
+    command = own_archive(space, nodes[0], "shard")
     nodes[0].pipeline([("FLUSHALL",)])
-    assert "Another shard" in command.into(nodes[1], status=1)
     assert "Created 1 key." in command.into(nodes[0])
 
 

@@ -140,8 +140,9 @@ class RcloneStore final : public Store {
   }
 
   Result<> upload(const std::string& directory, std::span<const std::string> paths) override {
-    return run_on(paths, {"copy", "--size-only", "--check-first", "--order-by=name", "--transfers=1", "--",
-                          local(directory), settings_.location});
+    // rclone would otherwise try to create the bucket. Keys for one bucket may not do that, and it would hide a mistyped name.
+    return run_on(paths, {"copy", "--s3-no-check-bucket", "--size-only", "--check-first", "--order-by=name",
+                          "--transfers=1", "--", local(directory), settings_.location});
   }
 
   Result<> remove(std::span<const std::string> paths) override {

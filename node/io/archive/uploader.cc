@@ -44,6 +44,7 @@ void Uploader::add(const SpooledFile& file) {
 Result<> Uploader::start(const std::optional<Recording>& recording) {
   if (recording) period_ = recording->period;
   if (recording && urgent_.empty()) status_.newest = recording->end;
+  check_after_upload_ = !urgent_.empty();
   for (Queue* queue : {&urgent_, &later_bases_}) {
     auto thread = process::start_thread([this, queue] {
       process::name_thread(queue == &urgent_ ? "upload" : "retention");
@@ -66,7 +67,7 @@ void Uploader::serve(Queue& queue, bool maintains) {
   Seconds pause{0};
   for (std::unique_lock lock(mutex_); !stopping_;) {
     // Retention also runs while uploads fail, because the store may be full.
-    if (maintains && period_ && clock_.now() >= maintenance_due) {
+    if (maintains && period_ && (std::exchange(check_now_, false) || clock_.now() >= maintenance_due)) {
       lock.unlock();
       const Result<> done = maintain(*store);
       if (!done && !stopping_) log::warning("Cannot delete the archive's expired files: {}", done.error().text);
@@ -87,6 +88,7 @@ void Uploader::serve(Queue& queue, bool maintains) {
     lock.lock();
     pause = uploaded ? Seconds(0) : std::min(pause + Seconds(1), kLongestRetryPause);
     status_.failures += uploaded ? 0 : 1;
+    check_after_upload_ = check_after_upload_ || !uploaded;
     changed_.wait_for(lock, pause, [&] { return stopping_.load(); });
   }
 }
@@ -120,6 +122,7 @@ Result<> Uploader::upload_some(Queue& queue, archive::Store& store) {
     status_.waiting_segment_bytes -= file.file.size;
     status_.newest = *file.end;
     period_ = file.period;
+    check_now_ = std::exchange(check_after_upload_, false) || check_now_;
   }
   return {};
 }

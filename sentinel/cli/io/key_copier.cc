@@ -76,7 +76,7 @@ Result<> KeyCopier::copy_page(std::vector<Key> page) {
   return {};
 }
 
-Result<> KeyCopier::look_up(std::span<Key> page) {
+Result<> KeyCopier::look_up(std::vector<Key>& page) {
   // A comparison fetches the live values, so it needs their sizes. A preview subtracts those that would be replaced.
   const bool measures =
       settings_.conflict == OnConflict::suffix || (settings_.conflict == OnConflict::replace && !settings_.writes);
@@ -85,12 +85,19 @@ Result<> KeyCopier::look_up(std::span<Key> page) {
     measures ? commands.add({"MEMORY", "USAGE", key.name}) : commands.add({"EXISTS", key.name});
   const auto replies = target_.exchange(commands);
   if (!replies) return std::unexpected(replies.error());
+  std::vector<Key> served;
   for (size_t i = 0; i < page.size(); ++i) {
     const resp::Reply& reply = (*replies)[i];
+    if (reply.is_error() && reply.text.starts_with("MOVED")) {
+      keys_.add(KeyFate::refused, database_, page[i].name, reply.text);
+      continue;
+    }
     if (reply.is_error()) return refusal(page[i], reply.text);
     page[i].live = reply.integer > 0 ? LiveValue::different : LiveValue::absent;
     page[i].live_bytes = measures ? static_cast<uint64_t>(reply.integer) : 0;
+    served.push_back(std::move(page[i]));
   }
+  page = std::move(served);
   return {};
 }
 

@@ -47,7 +47,7 @@ class KeyCopier {
   using Keys = std::vector<Key*>;
 
   Result<> copy_page(std::vector<Key> page);
-  Result<> look_up(std::span<Key> page);
+  Result<> look_up(std::vector<Key>& page);
   Result<> copy_batch(std::span<Key* const> batch, std::vector<Key>& overtaken);
   Result<> read_values(std::span<Key* const> batch);
   Result<> compare(const Keys& keys, std::string_view suffix, LiveValue Key::* result);

@@ -37,6 +37,12 @@ Result<> await_moment(OpenedArchive& opened, const archive::Moment& moment, arch
   }
 }
 
+Result<> check_none_refused(const RestoreTally& keys) {
+  if (keys.count(KeyFate::refused) == 0) return {};
+  return fail(
+      "The restore is complete except for the refused keys. A large value needs a higher proto-max-bulk-len, and other values need a target that supports their type. After MOVED, run the command again with --into and that shard's primary.");
+}
+
 class Restore {
  public:
   Restore(const Request& request, OpenedArchive& opened, const ChosenMoment& chosen, const TemporaryDirectory& work)
@@ -234,7 +240,7 @@ Result<> Restore::to_server() {
   }
   if (!changes) {
     say("There is nothing to change.");
-    return {};
+    return check_none_refused(keys);
   }
   if (const auto fits = check_memory_room(target->info(), preview.growth()); !fits && !request_.ignore_maxmemory) {
     return fail("{}\nNothing was changed.", fits.error().text);
@@ -257,11 +263,7 @@ Result<> Restore::copy(RestoreTarget& target, const CopySettings& settings, uint
     say("Warning: the target has evicted {} during the restore, because it reached its maxmemory.",
         page::count_words(evicted, "key"));
   }
-  if (outcome && copier.keys().count(KeyFate::refused) > 0) {
-    return fail(
-        "The restore is complete except for the refused keys. A large value needs a higher proto-max-bulk-len, and other values need a target that supports their type.");
-  }
-  if (outcome) return {};
+  if (outcome) return check_none_refused(copier.keys());
   return fail("{}\nThe restore has stopped after {} of {}. You can safely run the command again.", outcome.error().text,
               copier.keys().total(), page::count_words(expected, "key"));
 }

@@ -73,8 +73,10 @@ TEST_F(RecorderTest, PingsAndMessagesEndOneAfterFiveMinutes) {
 
 TEST_F(RecorderTest, AFlushEndsOneWithItsSecond) {
   run_until(1001, streamed({"FLUSHALL"}));
-  run_until(1005);
-  EXPECT_THAT(ends_, ElementsAre(1002));
+  run_until(1025);
+  EXPECT_THAT(ends_, ElementsAre(1002, 1012, 1022));
+  run_until(4800);
+  EXPECT_EQ(ends_.back(), 4592);
 }
 
 TEST_F(RecorderTest, ASegmentWaitsForTheEndOfAHugeCommand) {

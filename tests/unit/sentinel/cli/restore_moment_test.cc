@@ -21,6 +21,7 @@ archive::Span recorded(Second first, Second last, const std::string& id = "aa", 
 
 ArchiveListing archive_with(std::vector<archive::Span> spans, const std::vector<Second>& flushes = {}) {
   ArchiveListing listing{.spans = std::move(spans)};
+  for (const archive::Span& span : listing.spans) listing.base_bytes[span.period] = 5000;
   for (const Second time : flushes) listing.flushes.push_back({listing.spans.front().period, kNoon + time});
   return listing;
 }
@@ -94,7 +95,20 @@ TEST(CliRestoreMoment, DoesNotTakeTheGroupThatReplacedALostOneForTheLatest) {
                                          HasSubstr("--at '2027-01-03 11:59:30 UTC' --branch bb")));
   for (const char* branch : {"aa", "sho"}) EXPECT_EQ(choice(listing, {.branch = branch}), "-600 ");
   listing.spans.push_back(recorded(-29, -2, "cc", "new"));  // DATASET RESTORE has begun another period.
+  listing.base_bytes[listing.spans.back().period] = 4000;
   EXPECT_EQ(choice(listing, {}), "-2 ");
+}
+
+TEST(CliRestoreMoment, DoesNotTakeAGroupThatCameBackEmptyForTheLatest) {
+  ArchiveListing listing = archive_with({recorded(-9000, -600), recorded(-90, -61, "bb"), recorded(-60, -30, "cc")});
+  listing.base_bytes[listing.spans[1].period] = listing.base_bytes[listing.spans[2].period] = 2000;
+  EXPECT_THAT(choice(listing, {}), AllOf(StartsWith("refused"), HasSubstr("--branch aa")));
+  for (auto& [period, bytes] : listing.base_bytes) bytes = 171;  // The lost data came after its base.
+  EXPECT_THAT(choice(listing, {}), StartsWith("refused"));
+}
+
+TEST(CliRestoreMoment, ASecondArchiverIsNoSignOfALoss) {
+  EXPECT_EQ(choice(archive_with({recorded(-9000, -8), recorded(-600, -3, "bb", "other")}), {}), "-3 ");
 }
 
 }  // namespace
