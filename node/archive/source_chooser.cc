@@ -20,6 +20,7 @@ void SourceChooser::report(const Endpoint& node, const SourceReport& report, Ins
   Known& known = nodes_[node];
   known.report = report;
   known.heard = now;
+  seen_replica_ = seen_replica_ || report.has_replicas || !report.primary;
   // Of two named nodes that claim the role, the one that had it stays the primary until the other descends from it.
   if (named_ && report.primary) {
     const Known* other = known_primary(now);
@@ -87,6 +88,9 @@ std::optional<SourceChooser::Choice> SourceChooser::choose(const std::optional<H
       return Choice{node, HistoryPosition{report.history.branch(), *shared}, true, report.group};
     }
   }
+  // During a failover, the only replica with a link may be one that has moved to another shard.
+  const auto could_continue = [&](const auto& entry) { return own && entry.second.report.continues_from(*own); };
+  if (known_primary(now) == nullptr && !awaits_node && std::ranges::any_of(nodes_, could_continue)) return std::nullopt;
   if (!may_full_sync(now) || (own && waited < (awaits_node ? 2 * kWaitForReplica : kWaitBeforeFullSync))) {
     return std::nullopt;
   }
@@ -105,6 +109,14 @@ bool SourceChooser::should_leave(const Endpoint& source, const HistoryPosition& 
     return node != source && standing_of(node, now) == Standing::current && nodes_.at(node).report.continues_from(own);
   });
 }
+
+bool SourceChooser::may_acknowledge(const Endpoint& node) const {
+  const auto found = nodes_.find(node);
+  if (found == nodes_.end()) return false;
+  return !found->second.report.primary || found->second.report.knows_observers || !seen_replica_;
+}
+
+bool SourceChooser::has_candidate(Instant now) const { return !candidates(now + kPauseAfterRefusal).empty(); }
 
 void SourceChooser::refused(const Endpoint& node, Instant now) {
   if (const auto found = nodes_.find(node); found != nodes_.end())

@@ -35,7 +35,11 @@ class SourceChooser {
   // Call it repeatedly while the stream flows.
   bool should_leave(const Endpoint& source, const HistoryPosition& own, Instant now);
 
-  bool has_candidate(Instant now) const { return !candidates(now).empty(); }
+  // Returns whether the archiver may tell this node its offset. An older primary would count that for WAIT, and FAILOVER
+  // would choose the archiver. Without the offset, its shutdown waits for the archiver, which a single server is spared.
+  bool may_acknowledge(const Endpoint& node) const;
+
+  bool has_candidate(Instant now) const;
   void refused(const Endpoint& node, Instant now);  // The handshake has failed.
 
   // A full sync costs its node a snapshot, so the pause after one that has failed doubles each time.
@@ -62,6 +66,7 @@ class SourceChooser {
   std::vector<Endpoint> candidates(Instant now) const;  // the replicas first
 
   const bool named_;
+  bool seen_replica_ = false;
   std::optional<Endpoint> primary_;
   std::map<Endpoint, Known> nodes_;
   std::deque<PrimarySample> samples_;  // The first is the newest one that a replica must have reached.

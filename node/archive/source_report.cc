@@ -45,6 +45,9 @@ std::optional<SourceReport> parse_source_report(std::string_view info) {
                       .knows_observers = fields.find("connected_observers").has_value(),
                       .history = History::of_redis(*id, RunId::parse(fields.text("master_replid2")).value_or(RunId()),
                                                    number("second_repl_offset"), number("master_repl_offset"))};
+  fields.each_with_prefix("slave", [&](std::string_view /*number*/, std::string_view replica) {
+    report.has_replicas = report.has_replicas || metrics::InfoText::part(replica, "port").value_or("0") != "0";
+  });
   if (number("repl_backlog_active") == 1) report.backlog_after = number("repl_backlog_first_byte_offset") - 1;
   if (const auto identity = parse_identity(fields.text("identity"))) {
     report.group = identity->group;

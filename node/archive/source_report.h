@@ -14,6 +14,7 @@ struct SourceReport {
   bool primary = false;
   bool link_up = false;          // of a replica
   bool knows_observers = false;  // It does not count the archiver as a copy of its data.
+  bool has_replicas = false;     // apart from archivers
   std::optional<RunId> group{};
   History history{};                       // never empty
   std::optional<int64_t> backlog_after{};  // Its backlog has the stream after this offset.

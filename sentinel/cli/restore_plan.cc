@@ -138,6 +138,8 @@ std::string_view remedy_for_refusal(std::string_view error) {
 }
 
 Result<> check_memory_room(std::string_view info, int64_t growth) {
+  // The sizes are Holdfast's. Redis and Valkey need up to three quarters more for the same keys.
+  if (info_value(info, "holdfast_version").empty()) growth *= 2;
   const int64_t limit = info_number(info, "maxmemory");
   const int64_t used = info_number(info, "used_memory") - info_number(info, "mem_not_counted_for_evict");
   if (limit <= 0 || growth <= 0 || growth <= limit - used) return {};

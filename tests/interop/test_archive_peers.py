@@ -65,3 +65,15 @@ def test_a_peers_group_is_archived_from_a_replica_across_failovers(space: Worksp
     states.append(archived(space, archiver, group.primary))
     print(f"{peer}: {archiver.metric('full_syncs_total'):g} full syncs")
     assert [(second, archiver.restored_digest(second)) for second, _ in states] == states
+
+
+@pytest.mark.parametrize("peer", PEERS)
+def test_an_older_primary_neither_waits_for_the_archiver_nor_hands_over_to_it(space: Workspace, peer: str) -> None:
+    primary = space.node("primary", SOURCE, kind=kind_of(peer))
+    archiver = Archiver(space, nodes=[primary]).start()
+    replica = space.node("replica", SOURCE + f"replicaof 127.0.0.1 {primary.port}\n", kind=kind_of(peer))
+    poll(lambda: replica.info("replication")["master_link_status"] == "up", 60, "the replica is in sync")
+    poll(lambda: primary.pipeline([("INCR", "writes"), ("WAIT", 2, 2500)])[1] == 1, 60, "WAIT counts only the replica")
+    assert archiver.metric("following") == 1
+    primary.pipeline([("INCR", "writes"), ("FAILOVER",)])
+    poll(lambda: replica.info("replication")["role"] == "master", 60, "the replica has taken over")

@@ -102,7 +102,7 @@ void Archiver::every_second(const Uploader::Status& uploads) {
   next_second_ = clock_.now() + Seconds(1);
   logins_.reread();
   for (SourceLink* link : {stream_link_.get(), base_link_.get()}) {
-    if (link != nullptr) link->keep_alive();
+    if (link != nullptr) link->keep_alive(chooser_.may_acknowledge(link->node()));
   }
   if (uploader_.take_loss()) {
     log::warning("{} is missing files that the newest seconds need, so the archiver fetches another base.",

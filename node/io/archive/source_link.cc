@@ -43,9 +43,9 @@ SourceLink::SourceLink(boost::asio::io_context& io, const Clock& clock, const En
 
 SourceLink::~SourceLink() { connector_->cancel(); }
 
-void SourceLink::keep_alive() {
+void SourceLink::keep_alive(bool tell_offset) {
   if (clock_.now() - heard_ >= kLongestSilence) end({"the node has sent nothing for a minute"});
-  if (phase_ == Phase::stream) acknowledge();
+  if (phase_ == Phase::stream) acknowledge(tell_offset ? position_.offset : 0);
 }
 
 void SourceLink::drain() {
@@ -120,15 +120,15 @@ Result<> SourceLink::take_payload(std::string_view& bytes) {
   if (auto stored = handlers_.payload_ends(position_); !stored) return stored;
   phase_ = Phase::stream;
   if (payload_only_) end({"the payload is complete"});
-  acknowledge();  // After a diskless sync, the stream starts only with this.
+  acknowledge(0);  // After a diskless sync, the stream starts only with this.
   return {};
 }
 
-void SourceLink::acknowledge() {
+void SourceLink::acknowledge(int64_t offset) {
   if (!output_.empty()) return;
-  const std::string offset = std::to_string(position_.offset);
+  const std::string number = std::to_string(offset);
   std::string command;
-  resp::Writer(command).command(std::array<std::string_view, 3>{"REPLCONF", "ACK", offset});
+  resp::Writer(command).command(std::array<std::string_view, 3>{"REPLCONF", "ACK", number});
   send(command);
 }
 

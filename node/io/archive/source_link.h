@@ -33,8 +33,9 @@ class SourceLink final : private net::StreamEvents {
   SourceLink(const SourceLink&) = delete;
   SourceLink& operator=(const SourceLink&) = delete;
 
-  void keep_alive();  // Call it once a second.
-  void drain();       // Reads what has arrived.
+  // Call it once a second. Without `tell_offset`, the node sees a replica that is alive but has received nothing.
+  void keep_alive(bool tell_offset);
+  void drain();  // Reads what has arrived.
 
   const Endpoint& node() const { return node_; }
   Phase phase() const { return phase_; }
@@ -47,7 +48,7 @@ class SourceLink final : private net::StreamEvents {
   Result<> take(std::string_view bytes);
   Result<> take_handshake(std::string_view& bytes);
   Result<> take_payload(std::string_view& bytes);
-  void acknowledge();
+  void acknowledge(int64_t offset);
   void send(std::string_view bytes);
   void end(Error error);
 

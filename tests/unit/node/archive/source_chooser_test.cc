@@ -75,6 +75,26 @@ TEST_F(SourceChooserTest, LeavesAReplicaWithoutALinkEvenIfNoOtherNodeCanContinue
   EXPECT_TRUE(chooser_.should_leave(replica_, own_, now_));
 }
 
+TEST_F(SourceChooserTest, AnOlderPrimaryLearnsTheOffsetOnlyIfItIsASingleServer) {
+  chooser_.report(primary_, primary_at(100, false), now_);
+  EXPECT_TRUE(chooser_.may_acknowledge(primary_));
+  after(Seconds(0), primary_at(100, false), replica_at(100));
+  EXPECT_FALSE(chooser_.may_acknowledge(primary_));
+  EXPECT_TRUE(chooser_.may_acknowledge(replica_));
+}
+
+TEST_F(SourceChooserTest, DoesNotSyncFromAnotherShardDuringAFailover) {
+  SourceReport detached = replica_at(100), foreign = replica_at(100);
+  detached.link_up = false;
+  foreign.history = History::of_redis(id_of('f'), {}, 0, 100);
+  for (int i = 0; i < 3; ++i) {
+    now_ += Seconds(10);
+    chooser_.report(replica_, detached, now_);
+    chooser_.report({"moved", 1}, foreign, now_);
+    EXPECT_EQ(chosen(), "");
+  }
+}
+
 TEST_F(SourceChooserTest, FailedFullSyncsAreRepeatedLessAndLessOften) {
   for (int i = 0; i < 3; ++i) chooser_.full_sync_ended(false, now_);
   EXPECT_FALSE(chooser_.may_full_sync(now_ + Seconds(7)));

@@ -68,11 +68,13 @@ TEST(CliRestorePlan, ReadsInfo) {
 }
 
 TEST(CliRestorePlan, RefusesKeysThatDoNotFitIntoMaxmemory) {
-  const std::string info = "used_memory:900\r\nmaxmemory:1000\r\nmem_not_counted_for_evict:100\r\nmaxmemory_policy:";
+  const std::string info =
+      "holdfast_version:1\r\nused_memory:900\r\nmaxmemory:1000\r\nmem_not_counted_for_evict:100\r\nmaxmemory_policy:";
   EXPECT_TRUE(check_memory_room(info + "allkeys-lru", 200));
   EXPECT_THAT(check_memory_room(info + "allkeys-lru", 201).error().text, testing::HasSubstr("--ignore-maxmemory"));
   EXPECT_THAT(check_memory_room(info + "noeviction", 201).error().text, testing::EndsWith("with --keys."));
   EXPECT_TRUE(check_memory_room("used_memory:900\r\nmaxmemory:0\r\n", 201));
+  EXPECT_FALSE(check_memory_room("used_memory:800\r\nmaxmemory:1000\r\n", 101));  // Redis needs more.
   EXPECT_TRUE(check_memory_room("used_memory:900\r\nmaxmemory:800\r\n", -1));
 }
 
