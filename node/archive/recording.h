@@ -18,7 +18,7 @@ struct Recording {
   archive::Second end = 0;   // of the last of them
 
   struct LastBase {
-    archive::Second time = 0;  // 0 if the stream no longer leads on from it
+    archive::Second time = 0;  // 0 if a failover has abandoned it
     int64_t offset = 0, size = 0;
   };
   LastBase base;

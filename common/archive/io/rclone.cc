@@ -62,7 +62,7 @@ class RcloneWatch {
       add_line(std::string_view(unfinished_).substr(0, end));
     }
   }
-  // Returns a number that grows with progress. The statistics stand still while rclone hashes a large file or lists a
+  // Returns a number that grows with progress. The statistics do not change while rclone hashes a large file or lists a
   // large directory, but its reads show that.
   uint64_t progress() const {
     PosixFileSystem fs;
