@@ -35,20 +35,13 @@ jobs:
           echo "VERSION=$version" >>"$GITHUB_ENV"
           mkdir -p build/artifacts
 
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-          generate-run-shell: false
-
-      - name: Package the chart
-        run: |
-          micromamba create -y -q -p "$RUNNER_TEMP/helm" -c conda-forge --override-channels kubernetes-helm=4.2
-          "$RUNNER_TEMP/helm/bin/helm" package deploy/helm --destination build/artifacts
-
       # The Dockerfile's first stage runs deploy/package/guided on Debian 12. The next steps reuse that stage, so the packages,
       # the tarball and the image all come from one build.
       - name: Build the Debian packages
         run: docker build -f deploy/package/Dockerfile --target build -t holdfast-build .
+
+      - name: Collect the packages, the tarball and the chart
+        run: docker run --rm -v "$PWD/build/artifacts:/holdfast/build/artifacts" holdfast-build deploy/package/release --no-build
 
       - name: Build the image
         run: |
@@ -56,14 +49,9 @@ jobs:
           docker run --rm --entrypoint holdfast-node "holdfast:$VERSION" --version
           docker save "holdfast:$VERSION" | gzip >"build/artifacts/holdfast-$VERSION-image.tar.gz"
 
-      - name: Pack the tarball and collect the packages
-        run: |
-          docker run --rm -v "$PWD/build/artifacts:/artifacts" -e HOLDFAST_BIN=build/guided/bin holdfast-build \
-            sh -c 'deploy/package/tarball /artifacts && cp build/guided/packages/*.deb /artifacts'
-
-      - name: Compute the checksums
+      - name: Add the image's checksum
         working-directory: build/artifacts
-        run: sha256sum -- *.deb *.tar.gz *.tgz | tee SHA256SUMS
+        run: sha256sum -- *-image.tar.gz | sudo tee -a SHA256SUMS
 
       - uses: actions/upload-artifact@v6
         with:

@@ -2,11 +2,9 @@
 
 # build/guided has the programs that a release ships.
 step(build-packages 60 RUN [=[
-  deploy/package/guided
+  deploy/package/release
   cmake --build build/guided -j "${JOBS:-$(nproc)}" --target programs
-  rm -rf build/gate
-  install -D -m 644 -t build/gate build/guided/packages/*.deb
-  HOLDFAST_BIN=build/guided/bin deploy/package/tarball build/gate]=])
+  pytest guided --no-skips tests/systems/test_artifacts.py]=])
 step(build-previous 40 RUN "use_long_cases")
 
 step(processes 120 WAITS NEEDS build-packages build-previous RUN [=[
@@ -36,7 +34,7 @@ step(packages 60 WAITS NEEDS build-packages build-previous RUN [=[
   use_long_cases
   pytest guided --no-skips -n 2 --dist loadfile tests/integration/test_{package,package_proxy,package_smoke,upgrading}.py]=])
 step(tarball 30 WAITS NEEDS build-packages RUN "HOLDFAST_BIN=$PWD/build/guided/bin tests/systems/tarball")
-step(image 30 WAITS NEEDS build-packages RUN "HOLDFAST_IMAGE_PACKAGES=$PWD/build/gate image guided")
+step(image 30 WAITS NEEDS build-packages RUN "HOLDFAST_IMAGE_PACKAGES=$PWD/build/artifacts image guided")
 step(kubernetes 60 NEEDS build-packages build-previous RUN "kubernetes guided tests/kubernetes/test_{guide,upgrades}.py")
 step(debian13 30 RUN "tests/systems/debian --demo 13")
 step(arm64 40 RUN "tests/systems/arm64 --demo")
