@@ -24,7 +24,7 @@ SCRIPT_SECONDS = 3
 HUNG_DISK, SLOW_SCRIPT = "Disk hung", f"Script of {SCRIPT_SECONDS} s"
 SCRIPT = "local function now() local t = redis.call('time') return t[1] + t[2] / 1e6 end local t = now() while now() < t + ARGV[1] do end"
 # What follows the fault in the name of a work.
-PLAIN, STRICT, PROXIED = "", ", strict", ", strict, proxy"
+MODES = PLAIN, STRICT, PROXIED = "", ", strict", ", strict, proxy"
 
 
 def failover(bench: Bench) -> None:
@@ -36,7 +36,7 @@ def measure_faults(bench: Bench, *faults: str) -> None:
     with contextlib.ExitStack() as stack:
         started = []
         for fault, make in itertools.product(faults, bench.in_turn(floor=False)):
-            for mode in (PLAIN, STRICT, PROXIED) if make.is_holdfast else (PLAIN,):
+            for mode in MODES if make.is_holdfast else (PLAIN,):
                 with bench.attempt(fault + mode, make):
                     ends = stack.enter_context(contextlib.ExitStack())
                     group = ReplicatedGroup(ends, make, 2, mode != PLAIN, machine.BOTH_CORES, machine.BOTH_CORES, fault == HUNG_DISK)

@@ -45,6 +45,8 @@ COMPARISON = ["string", "commands", "durability"]
 
 DEVELOPER: Groups = {
     "threads": (threads.threads, "Throughput by the number of I/O threads: at least 200 clients, 64-byte values, 1M keys."),
+    "proxies": (threads.proxies, "Throughput by the number of proxies: a primary with two replicas and an AOF, at least 200 clients, 64-byte "
+                "values, 1M keys. Holdfast is in strict mode. The peers replicate asynchronously, and get the same clients without a proxy."),
     "types": (works.types, "More commands: 50 clients, 64-byte values."),
     "scripts": (works.scripts, "Lua scripts: 50 clients."),
     "clients": (works.clients, "Many busy clients: no pipeline, 64-byte values, 1M keys."),

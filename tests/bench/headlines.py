@@ -43,7 +43,7 @@ def throughputs(measured: Iterable[works.Work]) -> list[Panel]:
 
 
 def deployment_cost(traffic: deployed.Traffic, metric: str) -> Panel:
-    ours = (Bar(traffic.title + mode, OURS, mode) for mode in (failover.PLAIN, failover.PROXIED))
+    ours = (Bar(traffic.title + mode, OURS, mode) for mode in (failover.PROXIED, failover.PLAIN))
     return Panel(traffic.title, metric, (*ours, *(Bar(traffic.title, peer) for peer in PEERS)))
 
 
@@ -55,7 +55,7 @@ def deployment_conclusion(figures: Figures, _: dict[str, str]) -> str:
 
 
 def outage(fault: str, metric: str = "outage_ms") -> Panel:
-    ours = (Bar(fault + mode, OURS, mode) for mode in (failover.PLAIN, failover.STRICT, failover.PROXIED))
+    ours = (Bar(fault + mode, OURS, mode) for mode in reversed(failover.MODES))
     return Panel(fault, metric, (*ours, *(Bar(fault, peer) for peer in PEERS)))
 
 
@@ -109,8 +109,8 @@ def ceiling(figures: Figures, names: dict[str, str]) -> str:
             "**This is a projection, not measured throughput.** "
         )
     return projection + (
-        "Two cores cannot show how a server scales. On a machine with more, `tests/bench/run threads` measures the real throughput "
-        "of all three servers by the number of I/O threads."
+        "Two cores cannot show how a server scales. On a machine with more, `tests/bench/run threads proxies` measures the real "
+        "throughput of all three servers by the number of I/O threads, and that of a strict group by the number of proxies."
     )
 
 

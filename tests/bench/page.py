@@ -38,8 +38,9 @@ DEPLOYMENT_DETAILS = [
 ]
 # Label, group, work and metric.
 README_ROWS = [
-    ("CPU time per SET, with 2 replicas and an AOF", deployed.GROUP, deployed.SETS.title, "cpu_us"),
+    ("Primary's CPU time per SET, with 2 replicas and an AOF", deployed.GROUP, deployed.SETS.title, "cpu_us"),
     ("The same with pipelines of 16", deployed.GROUP, deployed.PIPELINED.title, "cpu_us"),
+    ("Latency of a single client's SET", deployed.GROUP, deployed.ALONE.title, "p50_us"),
     ("Time without writes after `kill -9`, including a timeout of 1 s", "failover", failover.KILLED, "outage_ms"),
     ("The same when the primary falls silent", "failover", failover.SILENT, "outage_ms"),
     ("Bytes per key, 16-byte name and value", "memory", memory_kinds.STRINGS.title, "bytes_per_key"),
@@ -215,12 +216,11 @@ def deployment_details(results: Results, names: dict[str, str]) -> Iterator[str]
     yield "## The deployment in detail\n" + paragraph(
         "These results belong to [the first section](#a-whole-deployment). A wakeup is a voluntary context switch of any of the "
         "primary's threads. A turn is shorter than the second between two fsync calls, so it includes little of their cost. "
-        "[Durable writes](#durable-writes) includes all of it. The last table of the page leaves out the wakeups and the results "
-        "through the proxy."
+        "[Durable writes](#durable-writes) includes all of it. The last table of the page leaves out the wakeups."
     )
     if not figures.samples:
         return
-    columns = [(OURS, failover.PLAIN), (OURS, failover.PROXIED), *((peer, failover.PLAIN) for peer in PEERS)]
+    columns = [(OURS, failover.PROXIED), (OURS, failover.PLAIN), *((peer, failover.PLAIN) for peer in PEERS)]
     rows = [
         [f"{work}: {METRICS[metric]}", *(cell(figures.spread(work + mode, make, metric)) for make, mode in columns)]
         for work, metric in DEPLOYMENT_DETAILS
@@ -229,22 +229,23 @@ def deployment_details(results: Results, names: dict[str, str]) -> Iterator[str]
     yield from map(paragraph, results[deployed.GROUP]["notes"])
 
 
-def compared() -> dict[tuple[str, str, str], str]:
-    """The group, work and metric of each result that has bars or cells for the peers, and the anchor of its section."""
+def compared() -> dict[tuple[str, str, str, str], str]:
+    """The group, work, Holdfast's mode and metric of each result that has bars or cells for the peers, and the anchor of its section."""
     charted = {
         (headline.group, bar.work, panel.metric): headline.anchor
         for headline in HEADLINES for row in headline.rows for panel in row for bar in panel.bars if bar.make in PEERS
     }  # fmt: skip
     # Wakeups only explain the CPU time: a server that keeps up with its clients sleeps more often.
     details = [(deployed.GROUP, work, metric) for work, metric in DEPLOYMENT_DETAILS if metric != "wakeups"]
-    return charted | dict.fromkeys(details, "the-deployment-in-detail") | dict.fromkeys(FURTHER, "further-results")
+    anchors = charted | dict.fromkeys(details, "the-deployment-in-detail") | dict.fromkeys(FURTHER, "further-results")
+    return {(group, work, mode, metric): anchor for mode in failover.MODES for (group, work, metric), anchor in anchors.items()}
 
 
 def losses(results: Results, names: dict[str, str]) -> Iterator[str]:
     rows, count = [], 0
-    for (group, work, name), anchor in compared().items():
+    for (group, work, mode, name), anchor in compared().items():
         figures, metric = figures_of(results, group), METRICS[name]
-        ours = figures.spread(work, OURS, name)
+        ours = figures.spread(work + mode, OURS, name)
         peers = {peer: spread for peer in PEERS if (spread := figures.spread(work, peer, name))}
         if not ours or not peers:
             continue
@@ -253,22 +254,27 @@ def losses(results: Results, names: dict[str, str]) -> Iterator[str]:
         theirs = peers[best]
         if metric.is_worse(ours.median, theirs.median) and number(ours.median) != number(theirs.median):
             lost = [metric.is_worse(value, theirs.rounds[index]) for index, value in ours.rounds.items() if index in theirs.rounds]
-            title = f"Deployment, {work}" if group == deployed.GROUP else work
+            title = f"Deployment, {work}{mode}" if group == deployed.GROUP else work + mode
             rows.append([f"[{title}](#{anchor}): {metric}", ours.brief(), f"{theirs.brief()} ({names[best]})", f"{sum(lost)} of {len(lost)}"])
-    summary = f"A peer has a better median than Holdfast in {len(rows) or 'none'} of the {count} comparisons on this page."
+    summary = paragraph(
+        f"A peer has a better median than Holdfast in {len(rows) or 'none'} of the {count} comparisons on this page. The rows that say "
+        '"strict" or "proxy" compare with peers that reply before a replica has the write, and whose clients connect directly.'
+    )
     yield f"## Where Holdfast is behind\n{summary if count else 'Nothing has been compared yet.'}"
     if rows:
         yield table(["", "Holdfast", "Best peer", "Rounds lost"], rows)
 
 
 def readme_part(results: Results, names: dict[str, str]) -> str:
-    rows = [
-        [label, *(figures_of(results, group).spread(work, make, metric).brief(METRICS[metric].unit) for make in MAKES)]
-        for label, group, work, metric in README_ROWS
-    ]
+    rows = []
+    for label, group, work, metric in README_ROWS:
+        figures, unit = figures_of(results, group), METRICS[metric].unit
+        proxied = figures.spread(work + failover.PROXIED, OURS, metric).brief(unit) if group in (deployed.GROUP, "failover") else ""
+        rows.append([label, proxied, *(figures.spread(work, make, metric).brief(unit) for make in MAKES)])
+    heading = ["Measurement", names[OURS] + failover.PROXIED, *(names[make] for make in MAKES)]
     strict = deployment_conclusion(figures_of(results, deployed.GROUP), names)
     text = paragraph(f"{provenance(results)} {strict}".rstrip())
-    return f"\n{table(['Measurement', *(names[make] for make in MAKES)], rows)}\n\n{text}\n"
+    return f"\n{table(heading, rows)}\n\n{text}\n"
 
 
 def write(measured: Results, root: pathlib.Path) -> None:

@@ -80,7 +80,7 @@ class ReplicatedGroup:
 
     def start_proxy(self, **place: Any) -> Server:
         lines = [f"proxy-group {NAME}", *(f"proxy-sentinel 127.0.0.1 {sentinel.port}" for sentinel in self.sentinels)]
-        return self.stack.enter_context(Sentinel(self.make, lines, proxy=True, cores=self.other_cores, **place))
+        return self.stack.enter_context(Sentinel(self.make, lines, proxy=True, **({"cores": self.other_cores} | place)))
 
     def wait_until_settled(self) -> None:
         wait_until(self._settled, "the sentinels know the whole group and the replicas are in sync")

@@ -1,22 +1,27 @@
-"""I/O threads: the CPU time that stays on the main thread, and throughput by the number of threads."""
+"""The CPU time that stays on the main thread, and throughput by the number of I/O threads or of proxies."""
 
 import concurrent.futures
 import contextlib
 import functools
+import itertools
 import os
 import subprocess
 import time
 from collections.abc import Iterator
 
+import deployed
 import machine
 from bench import Bench
 from clients import load_anew
+from replicated import ReplicatedGroup
+from replication_costs import DOWN_AFTER_MS
 from servers import Server
 from works import GET, SET
 
 THREADS, CLIENTS = 4, 200
 MAIN_THREAD_WORKS = {f"SET, `io-threads {THREADS}`": 1, f"SET, `io-threads {THREADS}`, pipeline 10": 10}  # and their pipelines
 BACKLOG_WORKS = {f"{work}, with a backlog": pipeline for work, pipeline in MAIN_THREAD_WORKS.items()}
+SCALING_WORKS = (("GET", GET.command, 1), ("SET", SET.command, 1), ("SET, pipeline 10", SET.command, 10))  # with their pipelines
 LOAD_LIMIT = 0.9  # A load generator that is busier than this may be what limits the throughput.
 
 
@@ -80,21 +85,54 @@ def threads(bench: Bench) -> None:
     bench.note(f"The server ran on {len(server_cores)} of {len(cores)} CPUs, and the load on the others.")
     if len(server_cores) == 1:
         bench.note("Two threads share one CPU here. To see them scale, use a machine with at least eight.")
-    most = min(16, max(2, len(server_cores)))
-    for count in sorted({count for count in (1, 2, 4, 8) if count < most} | {most}):
+    for count in counts_up_to(len(server_cores)):
         with bench.paused_servers(bench.fill, cores=server_cores, load_cores=load_cores, **with_threads(count)) as servers:
-            for name, command, pipeline in (("GET", GET.command, 1), ("SET", SET.command, 1), ("SET, pipeline 10", SET.command, 10)):
+            for name, command, pipeline in SCALING_WORKS:
                 work = f"{name}, `io-threads {count}`"
-                bench.take_turns(work, servers, functools.partial(measure_throughput, bench, work, command, pipeline), pieces=1)
+                bench.take_turns(work, servers, lambda server, _: measure_throughput(bench, work, command, pipeline, [server]), pieces=1)
 
 
-def measure_throughput(bench: Bench, work: str, command: str, pipeline: int, server: Server, piece: int) -> None:
-    generators = len(server.load_cores)
+def proxies(bench: Bench) -> None:
+    """The load, the proxies, the replicas and the primary each get a quarter of the cores. The peers' clients connect directly."""
+    cores = machine.cores_by_siblings()
+    share = len(cores) // 4
+    if share:
+        load_cores, proxy_cores, replica_cores, primary_cores = (cores[part * share : (part + 1) * share] for part in range(4))
+    else:
+        load_cores, proxy_cores, replica_cores, primary_cores = cores[:1], cores[:1], cores[:1], cores[-1:]
+    bench.note(f"The primary ran on {len(primary_cores)} of {len(cores)} CPUs, and the proxies on {len(proxy_cores)}.")
+    if share < 2:
+        bench.note("Two proxies share one CPU here. To see them scale, use a machine with at least sixteen.")
+    options = deployed.OPTIONS | with_threads(min(THREADS, len(primary_cores)))
+    for make in bench.in_turn(floor=False):
+        with bench.attempt("a group with proxies", make), contextlib.ExitStack() as stack:
+            group = ReplicatedGroup(stack, make, 2, make.is_holdfast, primary_cores, replica_cores, load_cores=load_cores, **options)
+            group.start_sentinels(DOWN_AFTER_MS)
+            group.wait_until_settled()
+            bench.fill(group.primary)
+            fronts = [] if make.is_holdfast else [group.primary]
+            for count in counts_up_to(len(proxy_cores)):
+                while make.is_holdfast and len(fronts) < count:
+                    fronts.append(group.start_proxy(cores=proxy_cores, load_cores=load_cores))
+                for name, command, pipeline in SCALING_WORKS:
+                    group.wait_for_replicas()
+                    work = f"{name}, {count} {'proxy' if count == 1 else 'proxies'}"
+                    measure_throughput(bench, work, command, pipeline, fronts, max(count, len(load_cores)))
+
+
+def counts_up_to(cores: int) -> list[int]:
+    most = min(16, max(2, cores))
+    return sorted({count for count in (1, 2, 4, 8) if count < most} | {most})
+
+
+def measure_throughput(bench: Bench, work: str, command: str, pipeline: int, fronts: list[Server], generators: int = 0) -> None:
+    """Spreads the load generators over `fronts`. By default, there is one for each core of the load."""
+    make, generators = fronts[0].make, generators or len(fronts[0].load_cores)
     shape = {"connections": max(50, CLIENTS // generators), "pipeline": pipeline}
-    one_load = functools.partial(load_anew, server, command, keys=bench.keys(), **shape, **bench.length(2, **shape))
+    one_load = functools.partial(load_anew, keys=bench.keys(), **shape, **bench.length(2, **shape))
     with concurrent.futures.ThreadPoolExecutor(generators) as pool:
-        loads = [running.result() for running in [pool.submit(one_load) for _ in range(generators)]]
+        loads = list(pool.map(lambda front: one_load(front, command), itertools.islice(itertools.cycle(fronts), generators)))
     busy = max(figures["load_busy"] for figures in loads)
     if busy > LOAD_LIMIT:
-        bench.note(f"The load generators may have limited {server.make.name} in {work}.")
-    bench.record(work, server.make, 0, piece, per_second=sum(figures["requests_per_second"] for figures in loads), load_busy=busy)
+        bench.note(f"The load generators may have limited {make.name} in {work}.")
+    bench.record(work, make, 0, per_second=sum(figures["requests_per_second"] for figures in loads), load_busy=busy)

@@ -93,7 +93,7 @@ def test_one_command_measures_everything_on_the_page(tmp_path):
         assert chart.name == "proxy.svg" or "Redis 8.8" in texts(chart)
         assert chart.stat().st_size < 30_000
     assert "smoke run with small sizes" in page.replace("\n", " ") and "projection" in page
-    assert "| Measurement | Holdfast | Redis 8.8 | Valkey 9.1 |" in readme and "not measured" not in readme
+    assert "| Measurement | Holdfast, strict, proxy | Holdfast | Redis 8.8 | Valkey 9.1 |" in readme and "not measured" not in readme
     assert all(re.search(r"\| [\d.,]+ \(", row) for row in re.findall(r"^\| \w.*", page, re.M)), "every further result has figures"
 
     before = written(tmp_path)
@@ -126,7 +126,7 @@ def test_the_deployment_is_held_against_the_faster_peer(tmp_path: pathlib.Path) 
     store(tmp_path, {"deployed": made_up_group([
         ("SET", "holdfast", "cpu_us", (16,)), ("SET", "redis", "cpu_us", (25,)), ("SET", "valkey", "cpu_us", (20,)),
         ("SET, strict, proxy", "holdfast", "cpu_us", (4,)), ("SET, strict, proxy", "holdfast", "proxy_us", (5,)),
-        ("SET", "holdfast", "p99_us", (900,)), ("SET", "redis", "p99_us", (800,)),
+        ("SET", "holdfast", "p99_us", (900,)), ("SET", "redis", "p99_us", (800,)), ("SET, strict, proxy", "holdfast", "p99_us", (990,)),
     ])})  # fmt: skip
     assert re.findall(r"^(met|MISSED) +(.*) CPU .*: (.*)", run(tmp_path, "report"), re.M) == [
         ("MISSED", "SET: the primary's", "0.80"),
@@ -134,8 +134,12 @@ def test_the_deployment_is_held_against_the_faster_peer(tmp_path: pathlib.Path) 
         ("met", "SET, strict, proxy: the proxy's", "0.25"),
     ]
     readme = (tmp_path / "README.md").read_text().replace("\n", " ")
-    assert "| 16.0 µs | 25.0 µs | 20.0 µs |" in readme and "the primary 4.00 µs and the proxy 5.00 µs" in readme
-    assert "| [Deployment, SET](#the-deployment-in-detail): p99 latency, µs | 900 | 800 " in (tmp_path / "docs/benchmarks.md").read_text()
+    assert "| 4.00 µs | 16.0 µs | 25.0 µs | 20.0 µs |" in readme and "the primary 4.00 µs and the proxy 5.00 µs" in readme
+    page = (tmp_path / "docs/benchmarks.md").read_text()
+    assert re.findall(r"^\| \[(Deployment.*?)\].*: (.*?) \| (\d+) \| (\d+) ", page, re.M) == [
+        ("Deployment, SET", "p99 latency, µs", "900", "800"),
+        ("Deployment, SET, strict, proxy", "p99 latency, µs", "990", "800"),
+    ]
 
 
 def test_the_page_refuses_to_mix_builds(tmp_path):
@@ -209,7 +213,7 @@ def test_the_page_has_all_loads_and_whole_turns(tmp_path, option):
 
 
 def test_named_groups_print_their_tables_and_write_no_page(tmp_path):
-    groups = ["threads", "load", "aof", *(["types", "tls", "caching", "memory-large", "stalls", "save", "sync", "key-analysis", "archive"] if LONG else [])]
+    groups = ["threads", "proxies", "load", "aof", *(["types", "tls", "caching", "memory-large", "stalls", "save", "sync", "key-analysis", "archive"] if LONG else [])]
     output = run(tmp_path, *WITH_DEBIANS_REDIS, *groups)
     assert [path.name for path in written(tmp_path)] == ["samples.json"]
     results = json.loads((tmp_path / "samples.json").read_text())
@@ -219,6 +223,7 @@ def test_named_groups_print_their_tables_and_write_no_page(tmp_path):
     assert "of redis-server's time to load: " in output
 
     assert values(results["threads"], "per_second")["GET, `io-threads 2`", "holdfast"] > 0
+    assert min(values(results["proxies"], "per_second")["SET, 2 proxies", make] for make in ("holdfast", "redis")) > 0
     loaded = {(work.split()[0], make) for work, make in values(results["load"], "load_seconds")}
     assert loaded == {(kind, make) for kind in ("RDB", "AOF") for make in ("redis", "holdfast")}
     if LONG:
