@@ -66,6 +66,7 @@ std::string_view explain_write_obstacle(std::string_view name) {
       {"isolated", "it is isolated"},
       {"memory", "its memory is full"},
       {"site_limit", "its site metadata is at the limit (site-metadata-limit)"},
+      {"site_name", "it has the data of a site, but not its name (site-name)"},
       {"cluster_down", "the cluster is down"},
       {"busy", "it is busy running a script"},
       {"paused", "writes are paused"},

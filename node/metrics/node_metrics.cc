@@ -23,6 +23,7 @@ void add_refusals(metrics::MetricSet& set, const NodeFacts& facts, bool is_site)
       {"script", writes.has(Obstacle::busy)},
       {"loading", facts.health.loading()}};
   if (is_site) reasons.emplace_back("site_limit", writes.has(Obstacle::site_limit));
+  if (writes.has(Obstacle::site_name)) reasons.emplace_back("site_name", true);
   for (const auto& [reason, refuses] : reasons) {
     const bool primary = facts.health.role == NodeHealth::Role::primary;
     set.gauge("holdfast_writes_refused", "1 if this primary is refusing writes for the given reason.",
@@ -134,7 +135,7 @@ void add_proxy_links(metrics::MetricSet& set, const metrics::InfoText& info) {
   const auto add = [&](std::string_view name, std::string_view help, std::string_view field) {
     if (const auto value = info.number(field)) set.gauge(name, help, *value);
   };
-  add("holdfast_links", "Number of connections from proxies, one for each of their clients.", "proxy_links");
+  add("holdfast_links", "Number of links from proxies, one for each of their clients.", "proxy_links");
   add("holdfast_receipts_bytes", "Memory of the replies that clients of proxies may still need.",
       "proxy_receipts_bytes");
   add("holdfast_receipts_horizon_seconds", "Age of the newest receipt that this node no longer has.",

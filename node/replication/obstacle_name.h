@@ -23,6 +23,7 @@ inline std::string_view obstacle_name(WriteStatus status) {
       {Obstacle::isolated, "isolated"},
       {Obstacle::memory, "memory"},
       {Obstacle::site_limit, "site_limit"},
+      {Obstacle::site_name, "site_name"},
       {Obstacle::cluster_down, "cluster_down"},
       {Obstacle::busy, "busy"},
   };

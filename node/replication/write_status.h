@@ -22,13 +22,14 @@ enum class Obstacle : uint32_t {
   too_few_voters = 1 << 8,  // strict mode: the voters cannot confirm a write (on a replica: a value that is read)
   isolated = 1 << 9,        // isolated-primary-timeout has expired
   site_limit = 1 << 10,     // site-metadata-limit is reached, and a silent site stalls the rounds
+  site_name = 1 << 11,      // the data belongs to a site that site-name does not name
   // These make writes wait, unless one of the above applies too.
-  fenced = 1 << 11,       // strict mode: the node waits for the outcome of a failover, or for its first sentinel
-  draining = 1 << 12,     // strict mode: a planned failover is about to begin
-  partitioned = 1 << 13,  // strict mode: too few voters have been reachable for a second
-  paused = 1 << 14,       // CLIENT PAUSE, a handover or a shutdown
-  hung_disk = 1 << 15,    // see WriteWaits::disk_hangs
-  site_wait = 1 << 16,    // the primary is comparing itself with other sites, or waits for site metadata to settle
+  fenced = 1 << 12,       // strict mode: the node waits for the outcome of a failover, or for its first sentinel
+  draining = 1 << 13,     // strict mode: a planned failover is about to begin
+  partitioned = 1 << 14,  // strict mode: too few voters have been reachable for a second
+  paused = 1 << 15,       // CLIENT PAUSE, a handover or a shutdown
+  hung_disk = 1 << 16,    // see WriteWaits::disk_hangs
+  site_wait = 1 << 17,    // the primary is comparing itself with other sites, or waits for site metadata to settle
 };
 
 class WriteStatus {

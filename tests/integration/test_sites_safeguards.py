@@ -118,6 +118,8 @@ def test_a_start_without_the_right_name_keeps_the_site_state(space: Workspace, p
             virginia("INCR", "counter")
         wait_check(node, "/readyz", 503)
         assert (virginia("GET", "counter"), node.info("default")["site_missing_name"]) == ("1", "virginia")
+        assert node.info("replication")["write_obstacle"] == "site_name"
+        poll(lambda: 'holdfast_writes_refused{reason="site_name"} 1\n' in fetch(node.http_port, "/metrics")[1], 20, "the metrics show the refusal")
         node.stop()
         virginia.configured = True
         virginia.start()

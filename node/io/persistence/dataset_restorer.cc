@@ -61,7 +61,8 @@ Result<> check_memory(Node& node, uint64_t needed) {
 // A restore is refused whenever a write would be refused or delayed, except for reasons that go with the present data.
 // During a site sync, the sync itself is why clients get LOADING.
 bool allows_restore(WriteStatus status, bool syncs_site) {
-  return status.accepted_but_for(Obstacle::memory, Obstacle::site_limit, Obstacle::site_wait, Obstacle::loading) &&
+  return status.accepted_but_for(Obstacle::memory, Obstacle::site_limit, Obstacle::site_name, Obstacle::site_wait,
+                                 Obstacle::loading) &&
          (syncs_site || !status.has(Obstacle::loading));
 }
 

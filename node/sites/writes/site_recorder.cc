@@ -123,7 +123,8 @@ WriteStatus SiteRecorder::add_obstacles(WriteStatus status) const {
   return status.add(Obstacle::read_only, dataset_.node().is_replica())
       .add(Obstacle::loading, data == DataAccess::loading)
       .add(Obstacle::site_limit, writes == WriteAccess::refused)
-      .add(Obstacle::site_wait, data == DataAccess::wait || writes == WriteAccess::wait || is_unnamed(dataset_));
+      .add(Obstacle::site_name, is_unnamed(dataset_))
+      .add(Obstacle::site_wait, data == DataAccess::wait || writes == WriteAccess::wait);
 }
 
 bool SiteRecorder::unhindered(const Request& request) const {
