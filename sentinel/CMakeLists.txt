@@ -62,7 +62,8 @@ add_custom_command(OUTPUT ${cli_samples}
 holdfast_library(sentinel/cli GENERATED ${cli_samples} DEPENDS common/base common/time common/fs common/resp common/access common/config
                  common/page common/archive sentinel/metrics sentinel/status LIBRARIES OpenSSL::Crypto)
 holdfast_library(sentinel/cli/io ASIO DEPENDS common/base common/time common/fs common/log common/config common/net
-                 common/tls common/resp common/page common/archive common/archive/io sentinel/status sentinel/io sentinel/cli)
+                 common/process common/tls common/resp common/page common/archive common/archive/io sentinel/status
+                 sentinel/io sentinel/cli)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-sentinel main.cc)

@@ -3,8 +3,10 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/text.h"
+#include "common/fs/spare_room.h"
 #include "common/page/words.h"
 #include "sentinel/status/terminal_text.h"
 
@@ -151,6 +153,20 @@ Result<> check_memory_room(std::string_view info, int64_t growth) {
       info_value(info, "maxmemory_policy") == "noeviction"
           ? ""
           : " To let it evict other keys instead, add --ignore-maxmemory.");
+}
+
+Result<> check_host_memory(uint64_t available, uint64_t total, int64_t member_growth) {
+  const uint64_t spare = spare_bytes({available, total});
+  if (spare > 0 && std::cmp_less_equal(member_growth, spare)) return {};
+  if (member_growth <= 0) {
+    return fail(
+        "This host is running out of memory, because the temporary node needs room for the whole dataset.\n"
+        "Run the command with the archive's location on a host that has more free memory.");
+  }
+  return fail(
+      "This host's member would grow by about {}, but only {} of memory is left beside the temporary node.\n"
+      "Run the command with the archive's location on another host. To replace all data instead, use --output and DATASET RESTORE.",
+      page::size_words(static_cast<uint64_t>(member_growth)), page::size_words(spare));
 }
 
 uint64_t evictions_between(std::string_view earlier, std::string_view later) {

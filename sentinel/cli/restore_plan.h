@@ -69,6 +69,9 @@ std::string_view remedy_for_refusal(std::string_view error);
 
 // Fails with the remedies unless the target, which has sent this reply to INFO, can grow by this many bytes.
 Result<> check_memory_room(std::string_view info, int64_t growth);
+// Fails with the remedies unless this host keeps a reserve of memory after its member has grown by this many bytes. Without
+// one, the kernel stalls every process for minutes before it kills the temporary node.
+Result<> check_host_memory(uint64_t available, uint64_t total, int64_t member_growth);
 // Returns how many keys a server has evicted between two replies to INFO, or 0 if they are from different processes.
 uint64_t evictions_between(std::string_view earlier, std::string_view later);
 

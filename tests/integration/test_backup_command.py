@@ -90,9 +90,11 @@ class Command:
     def __post_init__(self) -> None:
         self.temporary = self.space.subfolder("a directory whose name is too long for the address of a Unix socket, even without the rest")
         self.environment = {"TMPDIR": str(self.temporary), "HOLDFAST_MAXMEMORY": "1"}  # The temporary node must ignore this.
+        self.prefix: list[object] = []
 
     def run(self, *arguments: object, status: int = 0, stdin: int = subprocess.DEVNULL) -> str:
-        done = subprocess.run([BIN / "holdfast", "backup", *map(str, arguments)], stdin=stdin, stdout=subprocess.PIPE, text=True,
+        argv = [*self.prefix, BIN / "holdfast", "backup", *arguments]
+        done = subprocess.run(list(map(str, argv)), stdin=stdin, stdout=subprocess.PIPE, text=True,
                               stderr=subprocess.STDOUT, env=os.environ | self.environment, timeout=patience(120), check=False)
         assert done.returncode == status, done.stdout
         assert "\x1b" not in done.stdout and not list(self.temporary.iterdir()), done.stdout
@@ -107,8 +109,8 @@ class Command:
     def stop_after_first_batch(self, primary: Server, *options: object) -> Process:
         """Returns a restore that is paused by SIGSTOP, and of which the primary has executed the first writes."""
         with primary.client() as client, terminal() as (keyboard, stdin):
-            process = self.space.run("restore", [BIN / "holdfast", "backup", "restore", self.location, "--at", f"@{self.second}", *options],
-                                     env=self.environment, stdin=stdin)
+            argv = [*self.prefix, BIN / "holdfast", "backup", "restore", self.location, "--at", f"@{self.second}", *options]
+            process = self.space.run("restore", argv, env=self.environment, stdin=stdin)
             process.wait_log("Continue", 60)
             client.execute_command("CLIENT", "PAUSE", 600_000, "WRITE")
             os.write(keyboard, b"y\n")
@@ -327,6 +329,42 @@ def test_temporary_files_leave_room_on_the_disk(command: Command) -> None:
     restore = [BIN / "holdfast", "backup", "restore", command.location, "--at", f"@{command.second}", "--output", command.space.folder / "out"]
     process = command.space.run("restore", ["unshare", "-m", "sh", "-c", small, "sh", *restore], env=command.environment)
     assert process.wait_exit(60) == 1 and "less than 5 MB free" in process.log() and "set TMPDIR" in process.log()
+
+
+@pytest.mark.skipif(available() is not None, reason=str(available()))
+def test_it_leaves_this_host_a_reserve_of_memory(command: Command, history: History, space: Workspace) -> None:
+    target = space.node("target", SOURCE)
+    meminfo, member = space.folder / "meminfo", space.folder / "member.conf"
+    command.prefix = ["unshare", "-m", "sh", "-c", 'mount --bind "$0" /proc/meminfo && exec "$@"', meminfo]
+
+    def leave(kilobytes: int) -> None:
+        """The reserve is 50,000 kB. A bind mount needs the same file, and a reader must never find it empty."""
+        with open(meminfo, "r+" if meminfo.exists() else "w") as file:
+            file.write(f"MemTotal: 1000000 kB\nMemAvailable: {kilobytes:7} kB\nSwapFree: 0 kB\n")
+
+    leave(49_000)
+    assert "running out of memory" in command.restore("--output", space.folder / "out.rdb", status=1)
+    with contextlib.closing(ScriptedSentinel(target.port)) as sentinel:
+        member.write_text(f"group-members 127.0.0.1:{target.port}:{sentinel.port}\n")
+        leave(51_000)
+        assert "member would grow" in command.restore("--config", member, "--yes", status=1)
+        assert target.pipeline([("DBSIZE",)]) == [0]
+
+        process = command.stop_after_first_batch(target, "--into", address(target))
+        leave(49_000)
+        process.resume()
+        assert process.wait_exit(60) == 1 and "running out of memory" in process.log() and "has stopped after" in process.log()
+        leave(500_000)
+        command.restore("--config", member, "--yes")
+    assert digest_of(target) == history.digest
+
+
+def test_it_says_how_to_reach_a_target_without_this_hosts_tls(command: Command, history: History, space: Workspace) -> None:
+    target, own = space.node("target", SOURCE), space.folder / "archive.conf"
+    own.write_text(f"archive-to {command.location}\narchive-group shop\n" + Certificates(space.subfolder("tls")).conf())
+    assert "add --config /dev/null" in command.into(target, "--config", own, status=1)
+    command.into(target, "--config", "/dev/null")
+    assert digest_of(target) == history.digest
 
 
 def test_it_logs_in_over_tls(command: Command, history: History, space: Workspace) -> None:

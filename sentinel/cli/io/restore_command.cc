@@ -242,9 +242,9 @@ Result<> Restore::to_server() {
     say("There is nothing to change.");
     return check_none_refused(keys);
   }
-  if (const auto fits = check_memory_room(target->info(), preview.growth()); !fits && !request_.ignore_maxmemory) {
-    return fail("{}\nNothing was changed.", fits.error().text);
-  }
+  Result<> fits = check_memory_room(target->info(), preview.growth());
+  if (fits && target->has_member_here()) fits = require_host_memory(preview.growth());
+  if (!fits && !request_.ignore_maxmemory) return fail("{}\nNothing was changed.", fits.error().text);
   if (auto going = check_interruption(); !going) return going;
   if (auto agreed = confirm(request_.yes); !agreed) return agreed;
   settings.writes = true;

@@ -52,8 +52,16 @@ Result<RestoreTarget> RestoreTarget::open(const Request& request, const std::str
   auto client = GroupClient::open(with_environment_password(*std::move(target)));
   if (!client) return std::unexpected(client.error());
   RestoreTarget opened(*std::move(client), std::move(nodes), progress);
-  if (auto connected = opened.reconnect(); !connected) return std::unexpected(connected.error());
-  return opened;
+  opened.has_member_here_ = request.into.empty() && request.host.empty() &&
+                            std::ranges::find(*services, Role::node, &Service::role) != services->end();
+  const Result<> connected = opened.reconnect();
+  if (connected) return opened;
+  if (connected.error().code != EPROTO || request.into.empty() || request.has_tls() || !opened.client_.target().tls) {
+    return std::unexpected(connected.error());
+  }
+  return fail(
+      "{}\n--into uses this host's TLS files. To leave them out, name the archive's location and add --config /dev/null.",
+      connected.error().text);
 }
 
 std::expected<Server, RestoreTarget::Setback> RestoreTarget::ask_sentinels() const {
@@ -97,7 +105,7 @@ RestoreTarget::Attempt RestoreTarget::connect_to(const Server& server) {
       connection ? connection->exchange(greeting, kTargetPatience) : std::unexpected(connection.error());
   if (!replies) {
     const Error& error = replies.error();
-    return std::unexpected(Setback{{fmt::format("Cannot reach {}: {}.", title(), printable(error.text))},
+    return std::unexpected(Setback{{fmt::format("Cannot reach {}: {}.", title(), printable(error.text)), error.code},
                                    may_pass && error.code != EPROTO});
   }
   for (const resp::Reply& reply : std::span(*replies).subspan(logins)) {

@@ -18,6 +18,8 @@ class RestoreTarget {
   // Finds the server and logs in. Among this host's groups, it prefers the one with the name `archived_group`.
   static Result<RestoreTarget> open(const Request& request, const std::string& archived_group, ProgressLine& progress);
 
+  bool has_member_here() const { return has_member_here_; }  // Each restored key then also takes this host's memory.
+
   // Connects to the current primary, and waits for one during a failover. The database is then 0.
   Result<> reconnect();
   Result<> select(int database);
@@ -59,7 +61,7 @@ class RestoreTarget {
   Server server_;
   std::string info_;
   int database_ = 0;
-  bool repeated_ = false, has_connected_ = false;
+  bool repeated_ = false, has_connected_ = false, has_member_here_ = false;
 };
 
 }  // namespace holdfast::sentinel::cli

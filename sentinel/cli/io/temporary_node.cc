@@ -10,6 +10,7 @@
 #include "common/base/text.h"
 #include "common/fs/file_system.h"
 #include "common/net/owned_descriptor.h"
+#include "common/process/memory_limit.h"
 #include "sentinel/cli/io/children.h"
 #include "sentinel/cli/io/host.h"
 #include "sentinel/cli/io/interruption.h"
@@ -50,6 +51,14 @@ constexpr std::string_view kOutOfMemoryHint = "This host needs enough memory for
 
 }  // namespace
 
+// A container's limit is left out, because its usage includes the page cache of the restore's own files.
+Result<> require_host_memory(int64_t member_growth) {
+  PosixFileSystem fs;
+  const auto available = process::machine_memory(fs, "MemAvailable:"), total = process::machine_memory(fs, "MemTotal:");
+  if (!available || !total) return {};
+  return check_host_memory(*available + process::machine_memory(fs, "SwapFree:").value_or(0), *total, member_growth);
+}
+
 Result<> TemporaryNode::start(int databases) {
   Launch launch{{programs_directory() + "/holdfast-node", "--unixsocket", std::string(kTemporarySocket), "--databases",
                  std::to_string(databases)},
@@ -69,6 +78,7 @@ Result<> TemporaryNode::await_loading(ProgressLine& progress) {
   int status = 0;
   while (::waitpid(process_, &status, WNOHANG) == 0) {
     if (auto paused = pause_for(Millis(20)); !paused) return paused;
+    if (auto room = require_host_memory(); !room) return room;
     if (!connection_) {
       auto connected = Pipeline::connect_to_socket(directory_, kTemporarySocket);
       if (!connected) continue;
@@ -117,6 +127,7 @@ void TemporaryNode::stop() {
 
 Result<Replies> TemporaryNode::exchange(const CommandBatch& commands) {
   if (!connection_) return fail("The temporary node is not running.");
+  if (const auto room = require_host_memory(); !room) return std::unexpected(room.error());
   auto replies = connection_->exchange(commands, Seconds(0));
   if (replies || replies.error().code == EINTR) return replies;
   return fail("The temporary node has failed ({}). {}{}", replies.error().text, kOutOfMemoryHint, last_log_lines());

@@ -3,6 +3,7 @@
 
 #include <sys/types.h>
 
+#include <cstdint>
 #include <functional>
 #include <initializer_list>
 #include <optional>
@@ -14,6 +15,9 @@
 #include "sentinel/cli/io/terminal.h"
 
 namespace holdfast::sentinel::cli {
+
+// Applies check_host_memory() to the present. The node does so while it loads, and before each exchange.
+Result<> require_host_memory(int64_t member_growth = 0);
 
 class TemporaryNode {
  public:

@@ -78,6 +78,14 @@ TEST(CliRestorePlan, RefusesKeysThatDoNotFitIntoMaxmemory) {
   EXPECT_TRUE(check_memory_room("used_memory:900\r\nmaxmemory:800\r\n", -1));
 }
 
+TEST(CliRestorePlan, LeavesThisHostAReserveOfMemory) {
+  EXPECT_TRUE(check_host_memory(51, 1000, 0));
+  EXPECT_TRUE(check_host_memory(51, 1000, -300));
+  EXPECT_THAT(check_host_memory(50, 1000, 0).error().text, testing::HasSubstr("running out of memory"));
+  EXPECT_TRUE(check_host_memory(450, 1000, 400));
+  EXPECT_THAT(check_host_memory(450, 1000, 401).error().text, testing::HasSubstr("only 400 B"));
+}
+
 TEST(CliRestorePlan, CountsTheEvictionsOfOneProcess) {
   EXPECT_EQ(evictions_between("run_id:a\nevicted_keys:3", "run_id:a\nevicted_keys:10"), 7U);
   EXPECT_EQ(evictions_between("run_id:a\nevicted_keys:3", "run_id:b\nevicted_keys:10"), 0U);
