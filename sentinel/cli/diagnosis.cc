@@ -262,6 +262,10 @@ void check_view(Findings& findings, const ConnectionFacts& facts, const Json& gr
                 printable(name + ": " + problem.value("cause", "")), printable(problem.value("next_step", ""))});
     }
   }
+  if (const Json archive = group.value("archive", Json()); archive.is_object() && archive.value("stale", false)) {
+    findings.push_back(
+        {Level::warning, printable(archive.value("summary", "")), printable(archive.value("next_step", ""))});
+  }
   const std::string health = group.at("health"), name = group.at("name");
   const std::string headline = fmt::format("The group {} is {}.", name, health);
   if (health == "healthy") return findings.push_back({Level::ok, printable(headline)});

@@ -175,6 +175,18 @@ TEST(CliDoctor, TheViewAddsOnlyWhatThisHostHasNotSeenItself) {
   EXPECT_THAT(problems(diagnose_group(facts)), ElementsAre(HasSubstr("db3 refuses"), HasSubstr("shop is degraded")));
 }
 
+TEST(CliDoctor, WarnsOfAStaleArchive) {
+  ConnectionFacts facts{.sentinels = {sentinel_with_view("db1", false)}};
+  const auto text_with = [&](bool stale) {
+    Json view = *view_of(facts.sentinels[0]);
+    view["groups"][0]["archive"] = {{"stale", stale}, {"summary", "It is old."}, {"next_step", "Start the archiver."}};
+    facts.sentinels[0].replies[0].text = view.dump();
+    return diagnosis_text(diagnose_group(facts), false);
+  };
+  EXPECT_THAT(text_with(true), HasSubstr("warning  It is old.\n         Start the archiver."));
+  EXPECT_THAT(text_with(false), testing::Not(HasSubstr("It is old.")));
+}
+
 TEST(CliDoctor, MembersMustShareAPasswordForApplications) {
   const auto node = [](const std::string& member, std::vector<resp::Reply> hashes) {
     const resp::Reply user{.items = {{.text = "passwords"}, {.items = std::move(hashes)}}};
