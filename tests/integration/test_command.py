@@ -112,6 +112,13 @@ def test_switchover_moves_the_primary_under_a_connected_client(dev: Dev) -> None
     assert status == 1 and replica["name"] in text
 
 
+def test_switchover_succeeds_although_the_memory_is_full(dev: Dev) -> None:
+    dev.client().config_set("maxmemory", 1)
+    poll(lambda: dev.group()["health"] == "down", 60, "the sentinels see the full memory", 0.2)
+    status, text = dev.run("switchover")
+    assert status == 0 and "is now the primary" in text, text
+
+
 def test_a_stale_archive_is_shown_but_holds_up_no_maintenance(dev: Dev) -> None:
     assert dev.group()["archive"] is None
     dev.client(2).execute_command("REPLCONF", "BACKUP", "ARCHIVED", 1000)

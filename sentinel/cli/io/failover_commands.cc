@@ -1,6 +1,8 @@
 // `holdfast switchover` and `holdfast recover`, which pass an order to a sentinel and wait for its result.
 #include <fmt/ranges.h>
 
+#include <algorithm>
+
 #include "common/base/text.h"
 #include "sentinel/cli/io/commands.h"
 #include "sentinel/cli/io/group_client.h"
@@ -20,6 +22,13 @@ struct SeenGroup {
   std::string text(const char* field) const { return printable(group.value(field, "")); }
   std::string primary() const { return group.at("primary").is_null() ? "" : group.at("primary").value("member", ""); }
   bool is_down() const { return group.at("health") == "down"; }
+  // A primary with full memory serves all but the writes that need more, and waiting does not change that.
+  bool is_served() const {
+    if (primary().empty()) return false;
+    const auto member = member_named(group, primary());
+    const auto is_full = [](const Json& problem) { return problem.at("code") == "memory_full"; };
+    return !is_down() || (member && std::ranges::any_of(member->at("problems"), is_full));
+  }
   std::string situation() const {
     return std::string(
         trim(fmt::format("{} is {}. {} {}", text("name"), text("health"), text("summary"), text("outlook"))));
@@ -49,7 +58,7 @@ Result<int> await_primary(const GroupClient& client, const std::string& former) 
   Result<SeenGroup> seen;
   const bool serves = wait_until(kWaitForPrimary, [&] {
     seen = look_at_group(client);
-    return seen && !seen->is_down() && !seen->primary().empty() && seen->primary() != former;
+    return seen && seen->is_served() && seen->primary() != former;
   });
   if (!seen) return std::unexpected(seen.error());
   if (!serves) {
@@ -57,6 +66,7 @@ Result<int> await_primary(const GroupClient& client, const std::string& former) 
                 kWaitForPrimary.count(), seen->situation());
   }
   say("{} is now the primary of {}.", printable(seen->primary()), seen->text("name"));
+  if (seen->is_down()) say("{}", seen->situation());
   return 0;
 }
 
