@@ -9,7 +9,7 @@ import redis
 import recommended
 from client_load import PASSWORD, Load
 from guides import blocks, follow, section
-from harness import BIN, REDIS, poll
+from harness import BIN, REDIS, Workspace, poll
 from machine_network import Machines
 from machines import Machine, available
 from writer import PlainWriter  # client_load has put its directory on the path.
@@ -27,6 +27,15 @@ def test_the_way_back_leaves_no_option_that_redis_refuses(space):
     ours |= {"group-members", "site-user", "site-password"}  # A node accepts these lines, but does not print them.
     removed = "".join(re.findall(r"^own=(.*)$", "".join(block.text for block in blocks(PAGE)), re.M))
     assert ours == set(re.findall(r"[a-z]+-[a-z0-9-]+", removed)), f"{PAGE} removes other options"
+
+
+def test_the_way_back_leaves_no_option_that_redis_sentinel_refuses(space: Workspace) -> None:
+    known = space.node("redis", kind=REDIS).client().config_get("*")
+    printed = subprocess.run([BIN / "holdfast-sentinel", "--print-config"], capture_output=True, text=True, check=True).stdout
+    (script,) = re.findall(r"sed -E '([^']*)' /etc/holdfast/26379.conf", "".join(block.text for block in blocks(PAGE)))
+    left = subprocess.run(["sed", "-E", script], input=re.sub("(?m)^# ", "", printed), capture_output=True, text=True, check=True).stdout
+    replaced_earlier = {"group-name", "group-members", "group-size", "state-dir", "requirepass-file", "masterauth-file"}
+    assert {line.split()[0] for line in left.splitlines()} - set(known) == replaced_earlier
 
 
 def start_redis(machines):
