@@ -48,7 +48,7 @@ holdfast_library(node/formats/rdb DEPENDS common/base common/memory common/time 
                  node/types node/keyspace node/collections node/formats/primitives node/formats/values
                  node/formats/sites
                  node/settings)
-holdfast_library(node/formats/aof DEPENDS common/base common/fs common/resp node/keyspace
+holdfast_library(node/formats/aof DEPENDS common/base common/memory common/fs common/resp node/keyspace
                  node/formats/primitives node/formats/values node/formats/rdb node/formats/sites node/proxy)
 holdfast_library(node/formats DEPENDS node/formats/rdb node/formats/aof)
 holdfast_library(node/snapshot DEPENDS common/base common/memory common/time common/fs common/log common/process
@@ -59,7 +59,8 @@ holdfast_library(node/replication DEPENDS common/base common/memory common/time 
                  node/proxy)
 holdfast_library(node/persistence DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/metrics node/keyspace node/formats/primitives node/formats/values
-                 node/formats/rdb node/formats/aof node/snapshot node/replication common/quorum node/formats/sites)
+                 node/formats/rdb node/formats/aof node/snapshot node/replication common/quorum node/formats/sites
+                 node/transactions)
 # analysis/ is pure: it adds up the memory of keys by prefix.
 holdfast_library(node/analysis DEPENDS common/base common/resp node/types node/keyspace node/formats/primitives
                  node/formats/rdb)

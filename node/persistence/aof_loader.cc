@@ -7,6 +7,7 @@
 
 #include "common/base/text.h"
 #include "common/log/log.h"
+#include "common/memory/mutable_text.h"
 #include "node/formats/aof/aof_command_reader.h"
 #include "node/formats/aof/aof_format.h"
 #include "node/formats/aof/aof_torn_turn.h"
@@ -14,6 +15,7 @@
 #include "node/formats/primitives/byte_stream.h"
 #include "node/formats/rdb/writer_dialect.h"
 #include "node/persistence/damage.h"
+#include "node/transactions/transaction.h"
 
 namespace holdfast::node {
 
@@ -24,12 +26,13 @@ class HeldCommands {
  public:
   void begin(uint64_t offset) { offset_ = offset; }
   uint64_t offset() const { return offset_; }  // of MULTI
-  void add(std::span<const std::string_view> argv) { commands_.emplace_back(argv.begin(), argv.end()); }
+  void add(std::span<const std::string_view> argv) { commands_.emplace_back(argv, OwnedCommand::Long::taken); }
 
   Result<uint64_t> run(const AofExecutor& execute) {
     std::vector<std::string_view> argv;
-    for (const auto& command : commands_) {
-      argv.assign(command.begin(), command.end());
+    for (OwnedCommand& command : commands_) {
+      command.views(argv);
+      const memory::TextOffer offer(command.texts());
       if (auto done = execute(argv, std::nullopt); !done) return std::unexpected(std::move(done.error()));
     }
     const uint64_t count = commands_.size();
@@ -40,7 +43,7 @@ class HeldCommands {
 
  private:
   uint64_t offset_ = 0;
-  std::vector<std::vector<std::string>> commands_;
+  std::vector<OwnedCommand> commands_;
 };
 
 class Loader {
@@ -230,6 +233,7 @@ Result<> Loader::refuse_corrupt(const AofCommandReader& reader, std::string_view
 
 Result<> Loader::load_command(AofCommandReader& reader) {
   const auto argv = reader.args();
+  const memory::TextOffer offer(reader.long_texts());
   Result<uint64_t> done = uint64_t{1};
   const auto place = transactions_.next(argv.size(), argv[0], argv.size() > 1 ? argv[1] : std::string_view());
   if (counts_) follow_place(reader, place);

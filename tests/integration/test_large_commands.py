@@ -335,6 +335,41 @@ def test_a_long_string_arrives_without_copies_after_a_medium_one(space: Workspac
         poll(lambda: reader("STRLEN long") == 9 * MB, 30, "the replica has the string")
 
 
+def test_a_replica_does_not_copy_a_long_string_in_a_transaction(space: Workspace, containers: Containers) -> None:
+    """The receipt makes every write through a proxy such a transaction."""
+    with replicated(space, containers) as client:
+        client.send("MULTI", ("SET", "long", bytes(40 * MB)), "INCR n", "EXEC")
+        assert [client.read() for _ in range(4)][-1] == ["OK", 1]
+
+
+@pytest.mark.parametrize("in_transaction", [False, True], ids=["alone", "transaction"])
+def test_a_node_loads_a_long_string_from_its_aof_without_a_copy(space: Workspace, containers: Containers, in_transaction: bool) -> None:
+    conf = NODE + "maxmemory 75%\nappendonly yes\nauto-aof-rewrite-percentage 0\n"
+    node = space.node("node", conf, prefix=containers.prefix)
+    writes = [("SET", "long", os.urandom(28 * MB).hex()), "INCR n"]
+    commands = ["MULTI", *writes, "EXEC"] if in_transaction else writes
+    with PlainClient(node.port) as client:
+        client.send(*commands)
+        assert [client.read() for _ in commands][-1] in (1, ["OK", 1])
+        digest = client("DEBUG DIGEST")
+    node.kill()
+    with PlainClient(space.node("node", conf, prefix=containers.prefix).port) as client:
+        assert client("DEBUG DIGEST") == digest
+
+
+def test_a_chained_replica_gets_the_long_strings_of_a_transaction_as_they_were_sent(space: Workspace) -> None:
+    nodes = [space.node("primary", NODE + "repl-diskless-sync-delay 0\n")]
+    for name in ("replica", "chained"):
+        nodes.append(space.node(name, NODE + f"repl-diskless-sync-delay 0\nreplicaof 127.0.0.1 {nodes[-1].port}\n"))
+    first, second = texts(2, 5 * MB)
+    with PlainClient(nodes[0].port) as client, PlainClient(nodes[2].port) as reader:
+        poll(lambda: "master_link_status:up" in reader("INFO replication"), 30, "the chain is in sync")
+        client.send("MULTI", ("MSET", "a", first, "b", second), "COPY a c", "SETRANGE a 0 x", "RENAME b d", "EXEC")
+        assert [client.read() for _ in range(6)][-1] == ["OK", 1, 5 * MB, "OK"]
+        poll(lambda: reader("EXISTS d"), 30, "the transaction has arrived")
+        assert reader("MGET a b c d") == ["x" + first[1:], None, first, second]
+
+
 MOVE = ("local jobs = redis.call('ZRANGE', 'delayed', 0, ARGV[1] - 1) redis.call('ZREMRANGEBYRANK', 'delayed', 0, #jobs - 1) "
         "for i = 1, #jobs, 100 do redis.call('RPUSH', 'queue', unpack(jobs, i, i + 99)) end return #jobs")
 

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <cstring>
 #include <limits>
+#include <utility>
 
 #include "common/base/text.h"
+#include "common/memory/pages.h"
 #include "node/formats/aof/aof_format.h"
 
 namespace holdfast::node {
@@ -12,7 +14,7 @@ namespace holdfast::node {
 namespace {
 
 constexpr size_t kReadBytes = 256 * 1024;
-constexpr size_t kMaxReadBytes = 16 * 1024 * 1024;
+constexpr size_t kMaxReadBytes = 1024 * 1024;
 
 // Accepts the file's own commands whatever the limits for clients are.
 constexpr resp::RequestLimits kLimits{.max_bulk = std::numeric_limits<int64_t>::max() / 2, .authenticated = true};
@@ -27,6 +29,7 @@ Result<AofCommandReader::Item> AofCommandReader::next() {
     return Item::command;
   }
   batch_.clear();
+  long_texts_.clear();
   number_ = 0;
   if (start_ == filled_) {
     const auto more = read_more();
@@ -71,6 +74,9 @@ Result<bool> AofCommandReader::read_more() {
     start_ = 0;
   }
   const size_t wanted = std::clamp(filled_, kReadBytes, kMaxReadBytes);
+  if (buffer_.capacity() < filled_ + wanted) {
+    memory::reserve_in_place_of(buffer_, std::max(filled_ + wanted, 2 * buffer_.capacity()));
+  }
   if (buffer_.size() < filled_ + wanted) buffer_.resize(filled_ + wanted);
   const auto count = file_.read_at(buffer_offset_ + filled_, std::span(buffer_).subspan(filled_, wanted));
   if (!count) return std::unexpected(count.error());
@@ -103,6 +109,8 @@ Result<AofCommandReader::Item> AofCommandReader::read_command() {
         const std::string_view fault = malformed_command(rest(), parser_.args());
         if (!fault.empty()) return malformed(std::string(fault));
         item_bytes_ = parser_.consumed();
+        args_ = parser_.args();
+        if (item_bytes_ >= memory::MutableText::kMappedFrom) move_long_arguments();
         return Item::command;
       }
       case resp::RequestParser::Status::error:
@@ -113,6 +121,27 @@ Result<AofCommandReader::Item> AofCommandReader::read_command() {
     const auto more = read_more();
     if (!more) return std::unexpected(more.error());
     if (!*more) return torn_command();
+  }
+}
+
+// A node admits a long argument if it fits once, so it must not be resident twice while that node loads it.
+void AofCommandReader::move_long_arguments() {
+  const auto is_long = [](std::string_view word) { return word.size() >= memory::MutableText::kMappedFrom; };
+  if (std::ranges::none_of(args_, is_long)) return;
+  moved_args_.assign(args_.begin(), args_.end());
+  args_ = moved_args_;
+  for (std::string_view& word : moved_args_) {
+    if (!is_long(word)) continue;
+    memory::MutableText& text = long_texts_.emplace_back(memory::MutableText::to_fill(word.size()));
+    std::span<char> left = std::span(buffer_).subspan(static_cast<size_t>(word.data() - buffer_.data()), word.size());
+    while (!left.empty()) {
+      const std::span<char> to = text.room(std::min(left.size(), kMaxReadBytes));
+      std::ranges::copy(left.first(to.size()), to.begin());
+      text.add(to.size());
+      memory::discard_pages(left.first(to.size()));
+      left = left.subspan(to.size());
+    }
+    word = std::as_const(text);
   }
 }
 

@@ -16,6 +16,7 @@
 
 #include "common/base/result.h"
 #include "common/fs/file_system.h"
+#include "common/memory/mutable_text.h"
 #include "common/resp/request_parser.h"
 
 namespace holdfast::node {
@@ -30,7 +31,8 @@ class AofCommandReader {
   Result<Item> next();
 
   // These describe the last item. Views are valid until the next call.
-  std::span<const std::string_view> args() const { return batch_.empty() ? parser_.args() : batch_[number_]; }
+  std::span<const std::string_view> args() const { return batch_.empty() ? args_ : batch_[number_]; }
+  std::span<memory::MutableText> long_texts() { return long_texts_; }  // of its long arguments, for a TextOffer
   // Returns the commands that are already parsed, from this one on; empty unless this is the first of them. The others
   // follow in this order, and number() is a command's place among them. The views are valid until the call of next()
   // that follows the last one.
@@ -59,6 +61,7 @@ class AofCommandReader {
   Result<uint64_t> zero_tail_start();
   static std::string_view malformed_command(std::string_view item, std::span<const std::string_view> args);
   void parse_ahead();
+  void move_long_arguments();
 
   File& file_;
   std::string buffer_;
@@ -67,6 +70,9 @@ class AofCommandReader {
   size_t filled_ = 0;
   size_t item_bytes_ = 0;
   resp::RequestParser parser_;
+  std::span<const std::string_view> args_;  // of a command outside a batch: the parser's, or moved_args_
+  std::vector<std::string_view> moved_args_;
+  std::vector<memory::MutableText> long_texts_;
   resp::RequestParser ahead_;  // parses a batch
   std::vector<std::span<const std::string_view>> batch_;
   std::array<size_t, kMaxBatch> batch_bytes_;

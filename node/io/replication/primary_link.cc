@@ -683,18 +683,9 @@ void PrimaryLink::execute(std::string_view raw, std::span<const std::string_view
 
 // Appends an executed command to the stream, or keeps it until its transaction ends.
 void PrimaryLink::forward(std::string_view raw, std::span<const std::string_view> argv) {
-  const resp::LongArguments& apart = connection_->long_arguments;
   const StreamContent content = classifier_.next(argv);
-  if (!apart.empty() && !forwarder_.in_transaction()) {
-    return apart.for_each_piece(raw, [&](std::string_view piece) { env_.stream.forward(piece, content); });
-  }
-  std::string gathered;
-  if (!apart.empty()) {
-    apart.for_each_piece(raw, [&](std::string_view piece) { gathered += piece; });
-    raw = gathered;
-  }
-  const std::string_view whole = forwarder_.take(raw, argv);
-  if (!whole.empty()) env_.stream.forward(whole, content);
+  forwarder_.take(raw, connection_->long_arguments, argv,
+                  [&](std::string_view piece) { env_.stream.forward(piece, content); });
 }
 
 // A voter must not acknowledge a command that it could not apply. A full sync brings the result of that command instead.

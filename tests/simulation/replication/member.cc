@@ -234,11 +234,10 @@ void Member::execute(std::string_view raw, std::span<const std::string_view> arg
   } else if (!argv.empty()) {
     primary_session_.execute(data_, argv);
   }
-  const std::string_view whole = world_.faults().forward_inside_transaction ? raw : forwarder_.take(raw, argv);
   const StreamContent content = classifier_.next(argv);
-  if (whole.empty()) return;
-  stream_.forward(whole, content);
-  if (!world_.faults().forward_inside_transaction) check_against_history("a command of the stream");
+  if (world_.faults().forward_inside_transaction) return stream_.forward(raw, content);
+  forwarder_.take(raw, {}, argv, [&](std::string_view piece) { stream_.forward(piece, content); });
+  if (!forwarder_.in_transaction()) check_against_history("a command of the stream");
 }
 
 void Member::pause_stream(Nanos duration) {

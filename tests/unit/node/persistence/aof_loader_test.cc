@@ -7,6 +7,7 @@
 #include <cerrno>
 
 #include "common/base/random.h"
+#include "common/memory/mutable_text.h"
 #include "tests/support/faulty_file_system.h"
 #include "tests/unit/node/persistence/test_util.h"
 
@@ -93,6 +94,20 @@ TEST_F(AofLoader, TransactionsRunWholeOrNotAtAll) {
   EXPECT_EQ(value("a"), "3");
   EXPECT_EQ(value("b"), "(none)");
   EXPECT_EQ(fs_.content("d/i1"), good);  // cut back to before MULTI
+}
+
+TEST_F(AofLoader, LongArgumentsArriveWholeAndOneThatIsTornIsCutOff) {
+  std::string key, text;
+  for (int i = 0; key.size() < memory::MutableText::kMappedFrom; ++i) key += std::to_string(i);
+  for (int i = 0; text.size() < 2 * key.size(); --i) text += std::to_string(i);
+  const std::string good = command({"SET", key, text}) + command({"MULTI"}) + command({"SET", "a", key}) +
+                           command({"SET", "b", text}) + command({"EXEC"}) + command({"SET", "c", "1"});
+  fs_.put("d/i1", good + command({"SET", "c", text}).substr(0, key.size() + 100));
+  const auto loaded = load({"i1"});
+  ASSERT_TRUE(loaded) << loaded.error().text;
+  EXPECT_TRUE(value(key) == text && value("a") == key && value("b") == text);
+  EXPECT_EQ(value("c"), "1");
+  EXPECT_EQ(fs_.content("d/i1").size(), good.size());
 }
 
 // Redis goes on behind a torn transaction: it cuts a log at the last whole command.

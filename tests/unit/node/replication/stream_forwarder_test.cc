@@ -9,21 +9,26 @@ class Forwarder : public testing::Test {
  protected:
   std::string take(std::string_view word) {
     const std::string_view argv[] = {word};
-    return std::string(forwarder_.take(std::string(word) + ";", argv));
+    return take(std::string(word) + ";", argv);
+  }
+  std::string take(std::string_view raw, std::span<const std::string_view> argv) {
+    std::string forwarded;
+    forwarder_.take(raw, {}, argv, [&](std::string_view piece) { forwarded += piece; });
+    return forwarded;
   }
   StreamForwarder forwarder_;
 };
 
 TEST_F(Forwarder, PassesEachCommandOutsideATransaction) {
   EXPECT_EQ(take("set"), "set;");
-  EXPECT_EQ(forwarder_.take("\r\n", {}), "\r\n");
+  EXPECT_EQ(take("\r\n", {}), "\r\n");
   EXPECT_EQ(take("exec"), "exec;");
 }
 
 TEST_F(Forwarder, HoldsATransactionUntilItsEnd) {
   EXPECT_EQ(take("multi"), "");
   EXPECT_EQ(take("set"), "");
-  EXPECT_EQ(forwarder_.take("\r\n", {}), "");
+  EXPECT_EQ(take("\r\n", {}), "");
   EXPECT_EQ(forwarder_.held(), 12u);
   EXPECT_EQ(take("EXEC"), "multi;set;\r\nEXEC;");
   EXPECT_EQ(forwarder_.held(), 0u);
