@@ -12,7 +12,7 @@ import pytest
 from harness import Workspace, free_port
 from proxies import PlainClient
 from released_files import HERE, HOST, all_known, all_values
-from released_state import RECEIPTS, UNDELIVERED
+from released_state import RECEIPTS, SETTINGS, UNDELIVERED, settings_of
 
 pytestmark = [pytest.mark.quick, pytest.mark.ours]
 VERSIONS = sorted(path.name.removesuffix(".tar.xz") for path in HERE.glob("*.tar.xz"))
@@ -110,6 +110,14 @@ def test_a_resumed_client_gets_its_reply_from_a_receipt(space, said, name):
     with PlainClient(node_on_a_free_port(space, name).port) as proxy:
         assert proxy(*(argument.encode("latin-1") for argument in said[name])) == "LINKED"
         assert f"{UNDELIVERED}\r\n".encode() in proxy.file
+
+
+@pytest.mark.parametrize("said", [version for version in VERSIONS if not re.match(r"0\.[1-5]\.", version)], indirect=True)
+@pytest.mark.parametrize("name", SETTINGS)
+def test_a_node_has_the_users_and_options_that_commands_have_set(space: Workspace, said: dict, name: str) -> None:
+    changes, users, *options = settings_of(node_on_a_free_port(space, name))
+    assert [changes, users, *options] == said[name]
+    assert "user alice " in users and "user declared " not in users and options == ["maxmemory-policy\nallkeys-lfu\n", "timeout\n300\n"]
 
 
 @pytest.mark.parametrize("path", sorted(HERE.glob("cluster/*.conf")), ids=lambda path: path.stem)

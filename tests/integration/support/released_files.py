@@ -2,8 +2,7 @@
 
 `released_files.py <folder of a release's binaries>` writes `released/<version>.tar.xz`: the folder `dump` of a node that was
 stopped, `log` of one that was killed under `appendfsync always`, `sentinel` of one that was killed after a failover and a
-vote, and `said.json`: what the three answered. test_released_files.py opens them all. The log's journal counts after a
-reboot only: to make it one of another boot, mount a file with a UUID over /proc/sys/kernel/random/boot_id first.
+vote, and `said.json`: what the three answered. test_released_files.py opens them all.
 
 Since 0.4.0, an archive also has `sentinel-state-dir` and the directories of released_state.py. If a version has two archives, the
 one with a commit in its name is from the release, and the other is from an earlier build.
@@ -17,6 +16,7 @@ import subprocess
 import sys
 import tarfile
 import time
+import uuid
 
 import redis
 
@@ -142,8 +142,13 @@ def all_known(sentinel):
 
 
 def make_nodes(space, said):
+    from harness import BIN
+
+    # The log's journal counts only after a reboot, so the nodes get a boot ID that no machine has.
+    (boot_id := space.folder / "boot-id").write_text(f"{uuid.uuid4()}\n")
+    other_boot = {"LD_PRELOAD": str(BIN / "libfaulty_disk.so"), "FAULTY_DISK_KERNEL": str(boot_id)}
     for name, conf in (("dump", "save 3600 1\n"), ("log", 'save ""\nappendonly yes\nappendfsync always\n')):
-        server = space.node(name, conf + CONF)
+        server = space.node(name, conf + CONF, env=other_boot)
         with connect(server) as client:
             client.execute_command("ACL", "SETUSER", "alice", "on", ">password", "~a*", "+get")
             client.config_set("maxmemory-policy", "allkeys-lru")
@@ -190,7 +195,7 @@ def make_sentinel(space, said, name, conf=""):
 def make(binaries):
     os.environ["HOLDFAST_BIN"] = binaries
     from harness import Workspace
-    from released_state import RECEIPTS, make_receipt, make_role
+    from released_state import RECEIPTS, SETTINGS, make_receipt, make_role, make_settings
 
     shown = subprocess.run([f"{binaries}/holdfast-node", "--version"], capture_output=True, text=True, check=True).stdout
     version = re.search(r"holdfast=(\S+)", shown)[1]
@@ -201,9 +206,10 @@ def make(binaries):
         make_sentinel(space, said, "sentinel-state-dir", "state-dir state\n")
         make_role(space, (HOST, 6380))
         said |= {name: make_receipt(space, name) for name in RECEIPTS}
+        said |= {name: make_settings(space, name) for name in SETTINGS}
         (space.folder / "said.json").write_text(json.dumps(said, indent=1))
         with tarfile.open(HERE / f"{version}.tar.xz", "w:xz") as tar:
-            for name in ("dump", "log", "sentinel", "sentinel-state-dir", "role", *RECEIPTS, "said.json"):
+            for name in ("dump", "log", "sentinel", "sentinel-state-dir", "role", *RECEIPTS, *SETTINGS, "said.json"):
                 tar.add(space.folder / name, name, filter=lambda info: None if info.name.endswith(".log") else info)
 
 
