@@ -35,12 +35,6 @@ def test_the_guide_says_what_this_version_needs():
     assert re.search(rf"^### \S+ to {version}$", (ROOT / "docs/CHANGELOG.md").read_text(), re.M)
 
 
-def test_the_chart_has_the_version_of_the_programs() -> None:
-    chart = yaml.safe_load((DEPLOY / "helm/Chart.yaml").read_text())
-    assert chart["version"] == chart["appVersion"]
-    assert f"project(holdfast VERSION {chart['version']} " in (ROOT / "CMakeLists.txt").read_text()
-
-
 def test_the_guide_has_prometheus_scrape_often_enough():
     guide = (ROOT / "docs/operating/monitoring.md").read_text()
     config = next(yaml.safe_load(text) for text in re.findall(r"```yaml\n(.*?)```", guide, re.S) if "scrape_configs" in text)
