@@ -111,6 +111,7 @@ def test_php_sessions_and_djangos_cache(site):
     assert int(site.proxy.cli("TTL", "PHPREDIS_SESSION:visitor")) > 0
 
 
+@pytest.mark.timing  # The new primary waits only half a second for a proxy's subscribers.
 @pytest.mark.parametrize("proxies", [tiers.long(1), 2])
 @sites()
 def test_socket_io(site, proxies):
