@@ -56,6 +56,31 @@ def test_only_an_optional_step_can_skip_itself(tmp_path: pathlib.Path) -> None:
     assert results == {"optional": "Skipped", "required": "Failed"}
 
 
+def test_the_gate_continues_only_on_the_same_commit(tmp_path: pathlib.Path) -> None:
+    shutil.copytree(ROOT / "tests/steps", tmp_path / "tests/steps")
+    shutil.copy(ROOT / "tests/gate", tmp_path / "tests")
+    (tmp_path / "tests/support").mkdir()
+    (tmp_path / "tests/support/commands.sh").write_text("LOGS=$PWD/build/logs\ninstall_for() { true; }\n")
+    (tmp_path / "tests/steps/gate.cmake").write_text(
+        'step(first 1 RUN "echo first >>build/ran")\nstep(second 1 NEEDS first RUN "echo second >>build/ran; test -e build/repaired")\n')
+    (tmp_path / ".gitignore").write_text("build\n")
+    commit = "git add . && git -c user.name=Test -c user.email=test@example.com commit --allow-empty -m Commit"
+
+    def gate(*arguments: str) -> tuple[bool, list[str], bool]:
+        done = run("tests/gate", *arguments, cwd=tmp_path)
+        ran = (tmp_path / "build/ran").read_text().split()
+        (tmp_path / "build/ran").unlink()
+        return done.returncode == 0, ran, "The step second had failed" in done.stdout
+
+    assert run("sh", "-c", f"git init && {commit}", cwd=tmp_path).returncode == 0
+    assert gate() == (False, ["first", "second"], False)
+    (tmp_path / "build/repaired").touch()
+    assert gate("--continue") == (True, ["second"], True)
+    assert gate() == (True, ["first", "second"], False)
+    assert run("sh", "-c", commit, cwd=tmp_path).returncode == 0
+    assert gate("--continue") == (True, ["first", "second"], False)
+
+
 @pytest.mark.parametrize("tier", ["ci", "gate"])
 def test_the_steps_are_valid_and_need_only_steps_that_exist(tmp_path: pathlib.Path, tier: str) -> None:
     assert run("cmake", "-S", "tests/steps", "-B", tmp_path, "-G", "Ninja", f"-DSTEPS={tier}.cmake").returncode == 0
