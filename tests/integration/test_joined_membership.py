@@ -97,7 +97,7 @@ def test_a_restarted_follower_keeps_its_data_from_a_copy_until_it_gets_replicaof
     production.assert_has([])
     # The copy may have elected any member, and its sentinels learn of a follower only from the primary.
     if production.wait_primary() is not primary:
-        poll(lambda: ask(primary, "FAILOVER", NAME, "TO", "localhost", primary.node.port), 20, "the failover is accepted")
+        poll(lambda: ask(primary, "FAILOVER", NAME, "TO", *primary.node.address), 20, "the failover is accepted")
         poll(lambda: production.wait_settled() is primary, 40, "the follower's source is the primary of the copy")
     follower.start(["node"])
     follower.node.wait_log("keeps its data and does not sync.* a failover. To sync anyway, send it REPLICAOF")
