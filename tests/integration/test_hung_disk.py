@@ -1,5 +1,6 @@
 """A node whose disk hangs says so, stays controllable, is replaced, and rejoins when the disk recovers."""
 
+import re
 import select
 import subprocess
 import time
@@ -189,11 +190,13 @@ def test_the_status_explains_a_failover_that_waits_for_a_disk(space: Workspace, 
         old.client().incr("n")
     old.kill()
     disks.hang(hung)
+    cause = "is not responding" if noticed else "(is not responding|is connected but silent, so its disk may hang)"
+    command = f"SENTINEL FAILOVER {group.name} TO 127.0.0.1 {healthy.port} ACCEPT-LOSS"
+    advice = re.compile(rf":{hung.port} {cause}\. The group recovers by itself when the missing nodes .* are back .*: {command}")
     for sentinel in group.sentinels:
         argv = [space.binary("sentinel"), "--status", f"127.0.0.1:{sentinel.port}"]
-        cause = f"{hung.port} is not responding" if noticed else "bring back that disk"
-        poll(lambda a=argv, c=cause: c in " ".join(subprocess.run(a, capture_output=True, text=True, check=False).stdout.split()),
-             40, "the status names the disk", 0.2)
+        poll(lambda a=argv: advice.search(subprocess.run(a, capture_output=True, text=True, check=False).stdout),
+             40, "the status names the disk and the remedies", 0.2)
     serving = [healthy]
     if remedy == "disk":
         disks.heal(hung)
@@ -201,8 +204,7 @@ def test_the_status_explains_a_failover_that_waits_for_a_disk(space: Workspace, 
     elif remedy == "primary":
         serving.append(space.node("primary", ALWAYS + "strict-mode yes\n", port=old.port))
     else:
-        command = ("SENTINEL", "FAILOVER", group.name, "TO", *healthy.address, "ACCEPT-LOSS")
-        poll(lambda: group.sentinels[0].cli(*command).startswith("OK"), 40, "the sentinel accepts the command", 0.5)
+        poll(lambda: group.sentinels[0].cli(*command.split()).startswith("OK"), 40, "the sentinel accepts the command", 0.5)
     new = poll(lambda: next((n for n in serving if n.info()["strict_state"] in ("on", "alone")), None), 60, "a primary serves", 0.1)
     assert poll(lambda: new.client().get("n"), 20, "the data is committed") == ("2" if noticed else "1")
     poll(lambda: new.client().incr("n"), 20, "the primary accepts writes")
