@@ -8,12 +8,13 @@ import os
 import re
 import threading
 import time
+import warnings
 
 import pytest
 import redis
 from redis.crc import key_slot
 
-from harness import Workspace, poll, redis_cli, time_limit
+from harness import Server, Workspace, poll, redis_cli, time_limit
 from hosts import Network, available
 
 pytestmark = [pytest.mark.ours, pytest.mark.skipif(available() is not None, reason=str(available()))]
@@ -94,10 +95,19 @@ class Cluster:
     def restore(self):
         """Every primary gets its place back."""
         for node in self.primaries:
-            if self.role(node) == "slave":
-                assert self.ask(node, "CLUSTER", "FAILOVER") == "OK"
-                poll(lambda: self.role(node) == "master", 20, "it takes over again")
+            if self.role(node) == "slave" and not self.fail_over(node):
+                warnings.warn(f"the manual failover to {node.name} is repeated:\n{node.log()[-4000:]}", stacklevel=1)
+                assert self.fail_over(node), node.log()[-4000:]
         self.wait_agreed()
+
+    def fail_over(self, node: Server) -> bool:
+        """Returns false if the replica gave up, as it does after 5 s. An overloaded machine can need longer for the election."""
+        self.wait_agreed()
+        logged = len(node.log())
+        assert self.ask(node, "CLUSTER", "FAILOVER") == "OK"
+        poll(lambda: self.role(node) == "master" or "The manual failover timed out" in node.log()[logged:], 20,
+             f"{node.name} takes over again, or gives up")
+        return self.role(node) == "master"
 
 
 class Writer:
