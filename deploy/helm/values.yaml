@@ -141,8 +141,8 @@ backup:
   # A PersistentVolumeClaim for this release's backups alone. You create it, so that it outlives the release. To use it for both
   # a path in `to` and a schedule, it must be ReadWriteMany.
   existingClaim: ""
-  # The volume on which files wait until they are stored. It must hold an RDB file of the dataset, and can only grow. The default
-  # is persistence.size at its creation. Without persistence.enabled, it is an emptyDir.
+  # The volume on which files wait until they are stored. It needs room for twice the dataset's RDB file, and can only grow. The
+  # default is persistence.size at its creation. Without persistence.enabled, it is an emptyDir.
   spoolSize: ""
   # Additional lines for archive.conf.
   config: ""
