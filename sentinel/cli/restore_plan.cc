@@ -123,6 +123,7 @@ bool is_passing_refusal(std::string_view error) {
 bool is_refusal_of_value(std::string_view error) {
   constexpr std::string_view kCauses[] = {"payload version", "Bad data format", "invalid bulk length",
                                           "Restoring this value"};
+  if (error.starts_with("OOM not enough memory for this command")) return true;  // Smaller values still fit.
   return error.starts_with("ERR") &&
          std::ranges::any_of(kCauses, [&](std::string_view cause) { return error.contains(cause); });
 }

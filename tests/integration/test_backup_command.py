@@ -19,6 +19,7 @@ from certificates import Certificates
 from cluster import Cluster
 from harness import BIN, HOLDFAST, REDIS, Group, Process, Server, Workspace, patience, poll
 from machines import available
+from memory_limit import limited
 from newer_servers import newer_server
 from proxies import ScriptedSentinel, start_proxy
 from sites import Sites
@@ -301,6 +302,18 @@ def test_a_value_that_the_target_refuses_is_skipped(command: Command, space: Wor
     text = command.into(target, status=1)
     assert f"Created {KEYS} keys.\nSkipped 1 key that the target has refused:\n  large: ERR Protocol error" in text
     assert target.pipeline([("DBSIZE",), ("FCALL", "answer", 0)]) == [KEYS - 1, 42]
+
+
+@pytest.mark.jemalloc
+@pytest.mark.skipif(available() is not None, reason=str(available()))
+def test_a_key_that_does_not_fit_beside_its_payload_is_skipped(space: Workspace) -> None:
+    source = space.node("source", SOURCE)
+    source.pipeline([("SET", "small", 1), *(("RPUSH", "queue", os.urandom(1 << 19).hex()) for _ in range(52))])
+    command = own_archive(space, source)
+    target = space.node("target", SOURCE + "maxmemory 75%\n", prefix=limited(space, 96))
+    text = command.into(target, status=1)
+    assert "queue: OOM" in text and "--output and DATASET RESTORE" in text
+    assert target.pipeline([("KEYS", "*")]) == [["small"]]
 
 
 def test_expired_keys_come_back_with_the_time_to_live_that_they_had(space: Workspace) -> None:

@@ -17,6 +17,7 @@ from hosts import available
 from memory_limit import Containers, limited, peak_resident, resident
 from proxies import PlainClient
 from sites import Site
+from tiers import long
 
 pytestmark = [pytest.mark.ours, pytest.mark.jemalloc, pytest.mark.skipif(bool(available()), reason=available() or "")]
 
@@ -368,6 +369,36 @@ def test_a_chained_replica_gets_the_long_strings_of_a_transaction_as_they_were_s
         assert [client.read() for _ in range(6)][-1] == ["OK", 1, 5 * MB, "OK"]
         poll(lambda: reader("EXISTS d"), 30, "the transaction has arrived")
         assert reader("MGET a b c d") == ["x" + first[1:], None, first, second]
+
+
+ADD_SCORES = "for i = ARGV[1], ARGV[1] + 9999 do redis.call('ZADD', 'k', i, i) end"
+
+
+@pytest.mark.parametrize("shape", ["list", "string", "zeros", "field", "expiring", long("numbers")])
+def test_restore_refuses_a_value_that_does_not_fit_beside_its_payload(space: Workspace, containers: Containers, shape: str) -> None:
+    def writes(size: int) -> list[tuple[object, ...]]:
+        return {
+            "list": lambda: [("RPUSH", "k", *texts(1000, 1000)) for _ in range(size * 2 // MB)],
+            "numbers": lambda: [("EVAL", ADD_SCORES, 0, first) for first in range(0, size // 20, 10_000)],
+            "string": lambda: [("SET", "k", os.urandom(size // 2).hex() + "x" * (size // 2))],
+            "zeros": lambda: [("SETRANGE", "k", 2 * size, "x")],
+            "field": lambda: [("HSET", "k", "field", os.urandom(size * 9 // 8))],
+            "expiring": lambda: [("HSET", "k", *texts(size // 1000 * 2, 500)), ("HSET", "k", "a", "b"), ("HEXPIRE", "k", 9999, "FIELDS", 1, "a")],
+        }[shape]()
+
+    source, payloads = space.node("source", NODE), []
+    with source.client() as client:
+        for size in (2 * MB, 26 * MB):
+            client.delete("k")
+            for write in writes(size):
+                client.execute_command(*write)
+            payloads.append(client.execute_command("DUMP", "k", NEVER_DECODE=True))
+    source.kill()
+    with replicated(space, containers) as client:
+        assert client("RESTORE", "k", 0, payloads[0]) == "OK"
+        digest = client("DEBUG DIGEST")
+        assert_refused(client("RESTORE", "k", 0, payloads[1], "REPLACE"))
+        assert client("DEBUG DIGEST") == digest
 
 
 MOVE = ("local jobs = redis.call('ZRANGE', 'delayed', 0, ARGV[1] - 1) redis.call('ZREMRANGEBYRANK', 'delayed', 0, #jobs - 1) "

@@ -1,11 +1,13 @@
 // DUMP and RESTORE: convert a value to a payload that other servers can read, and back.
 #include <algorithm>
 
+#include "common/resp/memory_room.h"
 #include "node/collections/hash_object.h"
 #include "node/commands/support/arguments.h"
 #include "node/commands/support/at_site.h"
 #include "node/engine/debug_switches.h"
 #include "node/engine/node.h"
+#include "node/engine/process_control.h"
 #include "node/formats/rdb/dump_payload.h"
 #include "node/replication/stream_content.h"
 
@@ -106,6 +108,18 @@ void dump(Call& call) {
   call.reply.own_bulk(dump_payload(entry->value(), config.rdb_compression, config.rdb_dialect, claim));
 }
 
+// Claims the memory of a value while it is decoded. The payload's size says little about that, so this measures the growth.
+MayAllocate claim_growth(Call& call) {
+  return [&call, claimed_until = uint64_t{0}](size_t bytes) mutable {
+    const uint64_t used = call.node.process().used_memory();
+    if (claimed_until == 0) claimed_until = used;
+    const uint64_t unclaimed = used + bytes - std::min(claimed_until, used + bytes);
+    claimed_until += unclaimed;
+    // A long string asks for all that it needs, because what was claimed for its copy is not resident yet.
+    return call.reply.claim(std::max(unclaimed, bytes >= resp::MemoryRoom::kUnasked ? uint64_t{bytes} : uint64_t{0}));
+  };
+}
+
 void restore(Call& call) {
   const std::string_view key = call.args[1];
   RestoreOptions options;
@@ -118,7 +132,8 @@ void restore(Call& call) {
   const auto check = call.node.debug().payload_checksums ? PayloadCheck::full : PayloadCheck::version_only;
   const auto& config = call.node.config();
   bool rare = false;
-  Result<Value> value = restore_payload(call.args[3], config.encodings, check, &rare);
+  Result<Value> value = restore_payload(call.args[3], config.encodings, check, &rare, claim_growth(call));
+  if (call.reply.refused()) return;
   if (!value) return call.reply.error(value.error().text);
   if (at_site(call) && !can_be_merged(*value)) {
     return call.reply.error(unsupported_at_site(
@@ -128,9 +143,12 @@ void restore(Call& call) {
     if (const auto refused = call.node.replication().module_write_refusal()) return call.reply.error(*refused);
   }
   Restored restored{.payload = std::nullopt, .expiring = expiring_hash(*value)};
+  const size_t rewritten_bytes = 3 * call.args[3].size();  // The AOF and the replication stream copy a new payload.
   if (restored.expiring != nullptr) {
+    if (!call.reply.claim(restored.expiring->memory_bytes() + rewritten_bytes)) return;
     restored.payload = payload_without_expiries(call, *restored.expiring);
   } else if (rare) {
+    if (!call.reply.claim(rewritten_bytes)) return;
     restored.payload = dump_payload(*value, config.rdb_compression);
   }
 

@@ -38,6 +38,13 @@ Listpack RdbDecoder::load_listpack(std::string_view block) {
   return pack;
 }
 
+bool RdbDecoder::may_take(size_t bytes) {
+  if (!may_allocate_) return true;
+  unasked_ += bytes;
+  if (unasked_ < kReadBufferBytes) return true;
+  return may_allocate_(std::exchange(unasked_, 0)) || failed({"Not enough memory for the value", 0});
+}
+
 bool RdbDecoder::refill() { return read_more() || failed({std::string(kShortRead), 0}); }
 
 bool RdbDecoder::read_more() {
@@ -54,7 +61,7 @@ bool RdbDecoder::read_more() {
   if (on_refill_) {
     if (auto done = on_refill_(); !done) return failed(std::move(done.error()));
   }
-  return true;
+  return may_take(*count);
 }
 
 bool RdbDecoder::skip_if_next(std::string_view bytes) {
@@ -158,6 +165,10 @@ namespace {
 void set_length(std::string& text, size_t length) { text.resize(length); }
 void set_length(MutableText& text, size_t length) { text.grow(length); }
 
+// A std::string moves when it grows, and is then copied into the value. A MutableText does neither.
+size_t bytes_to_grow(const std::string& text, size_t more) { return text.size() + 2 * more; }
+size_t bytes_to_grow(const MutableText&, size_t more) { return more; }
+
 }  // namespace
 
 template <class Text>
@@ -166,6 +177,7 @@ bool RdbDecoder::read_raw(uint64_t length, Text& text) {
   while (text.size() < length) {
     const size_t done = text.size();
     const size_t part = static_cast<size_t>(std::min<uint64_t>(length - done, std::max(kGrowBytes, done)));
+    if (!may_take(bytes_to_grow(text, part))) return false;
     set_length(text, done + part);
     if (!read_bytes(text.data() + done, part)) return false;
   }
@@ -232,6 +244,7 @@ bool RdbDecoder::read_lzf(std::string& text, IfLarge if_large) {
     if (!read_raw(packed, compressed_)) return false;
     from = compressed_;
   }
+  if (!may_take(2 * full)) return false;  // The value is a copy of `text`.
   text.resize(full);
   const unsigned size =
       lzf_decompress(from.data(), static_cast<unsigned>(packed), text.data(), static_cast<unsigned>(full));

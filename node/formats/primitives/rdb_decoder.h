@@ -66,6 +66,10 @@ class RdbDecoder {
   // Sets a callback for about each kReadBufferBytes, in the middle of long values too. Its error ends the reading.
   void on_refill(std::function<Result<>()> callback) { on_refill_ = std::move(callback); }
 
+  // Sets a callback that is asked before a long string takes `bytes`, and after about each kReadBufferBytes of shorter ones.
+  // If it returns false, the reading ends.
+  void ask_for_memory(std::function<bool(size_t bytes)> callback) { may_allocate_ = std::move(callback); }
+
   // Latches an error that names offset() and `what` is wrong there. Returns false.
   bool corrupt(std::string_view what);
   bool failed(Error error);  // latches the error as it is
@@ -108,6 +112,7 @@ class RdbDecoder {
   bool read_text_of(const Length& length, std::string_view& text);
   bool read_pieces(uint64_t length, const std::function<void(std::string_view)>& take);
   bool is_too_large(uint64_t bytes) const { return max_kept_bytes_ != 0 && bytes > max_kept_bytes_; }
+  bool may_take(size_t bytes);
   bool drop_raw(uint64_t length);
   bool drop_lzf(uint64_t packed, uint64_t full);
   // Reads more input behind the bytes that are still unread. Returns false at its end, or after an error.
@@ -123,6 +128,8 @@ class RdbDecoder {
   uint64_t base_offset_ = 0;  // file offset of buffer_[0]
   uint64_t crc_ = 0;
   std::function<Result<>()> on_refill_;
+  std::function<bool(size_t)> may_allocate_;
+  size_t unasked_ = 0;
   std::string compressed_;
   std::string scratch_;
   std::string correction_;

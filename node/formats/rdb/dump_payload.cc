@@ -115,13 +115,15 @@ Result<std::vector<std::string>> functions_of_payload(std::string_view payload) 
   return codes;
 }
 
-Result<Value> restore_payload(std::string_view payload, const EncodingLimits& limits, PayloadCheck check, bool* rare) {
+Result<Value> restore_payload(std::string_view payload, const EncodingLimits& limits, PayloadCheck check, bool* rare,
+                              const MayAllocate& may_allocate) {
   const auto parts = parts_of(payload, check);
   if (!parts) return std::unexpected(parts.error());
 
   // The footer may be read as a part of a value that is cut short; Redis does the same.
   StringSource source(payload);
   RdbDecoder in(source, false);
+  in.ask_for_memory(may_allocate);
   uint8_t type = 0;
   RdbValue read;
   const auto bad = [] { return fail("ERR Bad data format"); };

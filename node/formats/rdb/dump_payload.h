@@ -29,9 +29,10 @@ size_t serialized_length(const Value& value, bool compression);
 enum class PayloadCheck : uint8_t { full, version_only };
 // Fails with "ERR DUMP payload version or checksum are wrong" or "ERR Bad data format", as RESTORE answers. Ignores
 // bytes between the value and the footer, as Redis does. Sets `rare` if servers back to Redis 7.0 may not read the payload
-// as it is.
+// as it is. Also fails once `may_allocate` has returned false; see RdbDecoder::ask_for_memory().
 Result<Value> restore_payload(std::string_view payload, const EncodingLimits& limits,
-                              PayloadCheck check = PayloadCheck::full, bool* rare = nullptr);
+                              PayloadCheck check = PayloadCheck::full, bool* rare = nullptr,
+                              const MayAllocate& may_allocate = {});
 
 // The payload of FUNCTION DUMP and RESTORE: the records of libraries as an RDB file holds them, and the same footer.
 std::string function_payload(const std::vector<std::string>& codes, bool compression);

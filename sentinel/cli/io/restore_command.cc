@@ -40,7 +40,7 @@ Result<> await_moment(OpenedArchive& opened, const archive::Moment& moment, arch
 Result<> check_none_refused(const RestoreTally& keys) {
   if (keys.count(KeyFate::refused) == 0) return {};
   return fail(
-      "The restore is complete except for the refused keys. A large value needs a higher proto-max-bulk-len, and other values need a target that supports their type. After MOVED, run the command again with --into and that shard's primary.");
+      "The restore is complete except for the refused keys. A large value needs a higher proto-max-bulk-len, and other values need a target that supports their type. After OOM, raise the memory limit, because a key needs room twice while it is restored, or replace all data with --output and DATASET RESTORE. After MOVED, run the command again with --into and that shard's primary.");
 }
 
 class Restore {
