@@ -42,10 +42,17 @@ def write(site: Site, prefix: str, count: int, size: int) -> None:
 
 
 def batches_up_to_the_metadata_limit(site: Site) -> Iterator[int]:
-    for batch in itertools.count():
+    for batch in range(1000):
         if (info := site.info())["site_metadata_bytes"] >= info["site_metadata_limit"] * 0.98:
             return
         yield batch
+    pytest.fail(f"the metadata of {site} does not reach its limit: {site.info()}")
+
+
+def wait_healed(sites: Sites) -> None:
+    """Waits longer than wait_settled() alone, because a busy test machine needs minutes to merge this much."""
+    poll(lambda: not any(site.info()["site_metadata_keys"] for site in sites), 300, "the sites have merged all writes", 0.5)
+    sites.wait_settled()
 
 
 def assert_within_limit(sites: Sites) -> None:
@@ -82,7 +89,7 @@ def test_full_caches_heal_from_the_metadata_limit_during_a_snapshot(space: Works
                 for batch in batches_up_to_the_metadata_limit(site):
                     write(site, f"{site}:{batch}", 500, 300)
         call(paris.primary, "BGSAVE", "SCHEDULE")
-        sites.wait_settled()
+        wait_healed(sites)
         assert_within_limit(sites)
         assert paris("DBSIZE") > 50_000
 
@@ -101,11 +108,22 @@ def test_a_large_list_that_was_created_in_a_partition_travels_in_parts(space: Wo
 # Each script changes a batch of elements. KEYS[1] is the name of the site.
 CHANGES = {
     "added": "redis.call('SADD', KEYS[1], unpack(ARGV))",
-    "removed": "redis.call('SADD', KEYS[1], unpack(ARGV)) redis.call('SREM', KEYS[1], unpack(ARGV))",
-    "removed_long": "for _, m in ipairs(ARGV) do m = m .. ('x'):rep(200) redis.call('SADD', KEYS[1], m) redis.call('SREM', KEYS[1], m) end",
+    "removed": "redis.call('SREM', KEYS[1], unpack(ARGV))",
+    "removed_long": "for _, member in ipairs(ARGV) do redis.call('SREM', KEYS[1], member .. ('x'):rep(200)) end",
     "cancelled": "for _, field in ipairs(ARGV) do redis.call('HINCRBY', KEYS[1], field, 1) end",
     "rebuilt_everywhere": "for _, member in ipairs(ARGV) do redis.call('SADD', 'shared', KEYS[1]:sub(1, 1) .. member) end",
 }
+# What is both created and removed in a partition is pruned, so these changes need elements from before it. Each has a script that
+# creates a batch, and a lower bound for the bytes that the change of one element counts toward the limit.
+EXISTING = {
+    "removed": (CHANGES["added"], 90),
+    "removed_long": (CHANGES["removed_long"].replace("SREM", "SADD"), 400),
+    "cancelled": (CHANGES["cancelled"], 90),
+}
+
+
+def run_batch(site: Site, script: str, batch: int) -> None:
+    site("EVAL", script, 1, site.name, *(f"m{batch * 500 + i:x}" for i in range(500)))
 
 
 @pytest.mark.parametrize("shapes", ["recommended node", "pair node node"])
@@ -114,8 +132,15 @@ def test_nearly_full_sites_heal_with_all_metadata_in_one_collection(space: Works
                                                                     change: str) -> None:
     with Sites(space, CHART, **dict(zip(["paris", "virginia", "tokyo"], shapes.split()))) as sites:
         paris, virginia, *_ = start(sites, containers)
+        if change in EXISTING:
+            create, metadata = EXISTING[change]
+            for site in sites:
+                for batch in range(site.info()["site_metadata_limit"] // metadata // 500):
+                    run_batch(site, create, batch)
+            sites.wait_settled()
+        freed = paris("MEMORY", "USAGE", paris.name) or 0  # The sites must still be nearly full after the change.
         batches = itertools.count()
-        while paris.primary.info("memory")["used_memory"] < 0.48 * LIMIT_MB * MB:
+        while paris.primary.info("memory")["used_memory"] - freed < 0.48 * LIMIT_MB * MB:
             write(paris, f"old:{next(batches)}", 20, 8000)
         sites.wait_settled()
         with sites.partition(paris), sites.partition(virginia):
@@ -123,10 +148,12 @@ def test_nearly_full_sites_heal_with_all_metadata_in_one_collection(space: Works
                 site("DEL", "shared")
             for site in sites:
                 for batch in batches_up_to_the_metadata_limit(site):
-                    site("EVAL", CHANGES[change], 1, site.name, *(f"m{batch * 500 + i:x}" for i in range(500)))
+                    run_batch(site, CHANGES[change], batch)
                 if change == "cancelled":
                     site("DEL", site.name)
             members = sum(site("SCARD", site.name) + site("SCARD", "shared") for site in sites)
-        sites.wait_settled()
+            for info in (site.info() for site in sites):
+                assert info["site_metadata_bytes"] > 0.9 * info["site_metadata_limit"], "the metadata has been pruned"
+        wait_healed(sites)
         assert virginia("SCARD", "shared") + sum(virginia("SCARD", site.name) for site in sites) == members
         assert_within_limit(sites)
