@@ -258,7 +258,7 @@ def test_the_shell_completes_options(machine):
         ).split()
 
     assert complete("holdfast-node", "--check-c") == ["--check-config"]
-    assert complete("holdfast-sentinel", "--log") == ["--logfile", "--loglevel"]
+    assert complete("holdfast-sentinel", "--log") == ["--log-format", "--log-timestamp-format", "--logfile", "--loglevel"]
     assert complete("holdfast-sentinel", "--proxy", "--proxy-h") == ["--proxy-hold-time"]
     assert complete("holdfast-node", "--appendonly", "y") == ["yes"]
 
