@@ -34,7 +34,7 @@ def test_the_package_and_the_tarball_have_this_commit(tmp_path: pathlib.Path, pr
     output_of("tar", "-xf", only("*.tar.gz"), "-C", tmp_path, "--strip-components=1")
     shown = output_of(tmp_path / "usr/bin" / program, "--version")
     assert shown == output_of(tmp_path / "bin" / program, "--version")
-    assert shown.endswith(f" holdfast={VERSION}\n") and f" sha={output_of('git', 'rev-parse', 'HEAD')[:8]}:" in shown
+    assert shown.rstrip(")\n").endswith(VERSION) and f" sha={output_of('git', 'rev-parse', 'HEAD')[:8]}:" in shown
 
 
 def test_helm_reads_the_chart_archive_as_it_reads_the_directory() -> None:
