@@ -3,6 +3,7 @@
 import itertools
 import random
 import re
+import subprocess
 
 import pytest
 
@@ -10,7 +11,7 @@ import tiers
 from archive import SOURCE, Archiver, digest_of, next_second
 from archive_load import archived_state, close_segment, write_every_kind
 from harness import Server, Workspace, poll
-from s3_server import RCLONES, S3Server
+from s3_server import RCLONES, S3Server, rclone_program
 
 pytestmark = [pytest.mark.ours, pytest.mark.ci]
 DENIED = "Forbidden|SignatureDoesNotMatch"  # The reply to a HEAD request has no body with the exact cause.
@@ -141,3 +142,30 @@ def test_damaged_objects_are_refused_before_the_target_is_touched(space: Workspa
             assert " UTC" in refused.stdout and archiver.restored_digest(good[0]) == good[1]
         assert s3.accepts(remote, content)
     assert archiver.restored_digest(second) == digest
+
+
+def test_after_a_change_of_the_passphrase_the_archiver_fetches_another_base(space: Workspace, node: Server) -> None:
+    config, storage = space.subfolder("rclone") / "rclone.conf", space.subfolder("storage")
+
+    def set_passphrase(passphrase: str) -> None:
+        subprocess.run([rclone_program("debian"), "--config", config, "config", "create", "secret", "crypt", f"remote={storage}",
+                        "filename_encryption=off", f"password={passphrase}", "--obscure"], check=True, capture_output=True)
+
+    set_passphrase("first")
+    archiver = Archiver(space, [node], location="secret:shop", conf=f"archive-rclone-config {config}\n").start()
+    archived_state(archiver, node)
+    archiver.stop()
+    assert "Cannot read back" not in archiver.process.log()
+
+    set_passphrase("second")
+    archiver.start()
+
+    def has_another_base() -> bool:
+        close_segment(node)
+        return "Fetched a new base" in archiver.process.log()
+
+    poll(has_another_base, 60, "the archiver fetches another base", 0.5)
+    assert "If the remote's passphrase has changed" in archiver.process.log()
+    poll(lambda: not archiver.metric("spool_bytes"), 60, "the base is stored")
+    archived_state(archiver, node)
+    assert not (archiver.spool / "read-back").exists()

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
 #include <set>
 #include <utility>
 
@@ -253,6 +254,19 @@ Result<std::vector<DamagedFile>> verify(Store& store, Catalog& catalog, const st
   for (const DamagedFile& file : *damaged) catalog.forget(file.path);
   damaged->insert(damaged->end(), missing.begin(), missing.end());
   return damaged;
+}
+
+bool has_unreadable_beginning(Store& store, const RestorePlan& plan, const std::string& scratch) {
+  if (!store.downloads() || plan.pieces.size() < 2) return false;
+  const StoredFile &first = plan.pieces.front().segment.file, &last = plan.pieces.back().segment.file;
+  if (!require_room(directory_of(scratch), std::max(first.size, last.size))) return false;
+  const auto delivers = [&](const StoredFile& file) {
+    const bool fetched = store.fetch({&file.path, 1}, scratch).has_value();
+    std::error_code ignored;
+    std::filesystem::remove_all(scratch, ignored);
+    return fetched;
+  };
+  return !delivers(first) && delivers(last);
 }
 
 }  // namespace holdfast::archive

@@ -105,7 +105,7 @@ void Archiver::every_second(const Uploader::Status& uploads) {
     if (link != nullptr) link->keep_alive(chooser_.may_acknowledge(link->node()));
   }
   if (uploader_.take_loss()) {
-    log::warning("{} is missing files that the newest seconds need, so the archiver fetches another base.",
+    log::warning("{} cannot deliver files that the newest seconds need, so the archiver fetches another base.",
                  options_.to);
     recorder_.forget_base();
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/archive/io/retrieval.h"
 #include "common/log/log.h"
 #include "common/process/helper_thread.h"
 #include "node/archive/retention.h"
@@ -14,6 +15,7 @@ namespace holdfast::node {
 namespace {
 
 constexpr size_t kFilesPerUpload = 100;
+constexpr const char* kScratchDirectory = "read-back";
 constexpr Seconds kLongestRetryPause{15};
 constexpr Seconds kMaintenanceInterval{3600}, kMaintenanceRetry{300};
 
@@ -44,7 +46,7 @@ void Uploader::add(const SpooledFile& file) {
 Result<> Uploader::start(const std::optional<Recording>& recording) {
   if (recording) period_ = recording->period;
   if (recording && urgent_.empty()) status_.newest = recording->end;
-  check_after_upload_ = !urgent_.empty();
+  check_after_upload_ = recording.has_value();
   for (Queue* queue : {&urgent_, &later_bases_}) {
     auto thread = process::start_thread([this, queue] {
       process::name_thread(queue == &urgent_ ? "upload" : "retention");
@@ -143,6 +145,14 @@ Result<> Uploader::maintain(archive::Store& store) {
   lock.lock();
   if (status_.newest == 0) status_.newest = stored;  // The archiver has started while files were waiting.
   lock.unlock();
+  const auto plan = catalog.plan({.at = stored, .branch = period.id});
+  if (!base_waits && plan &&
+      archive::has_unreadable_beginning(store, *plan, join_path(settings_.spool_directory, kScratchDirectory))) {
+    log::warning(
+        "Cannot read back {} from {}. If the remote's passphrase has changed, keep the old one for the older files.",
+        plan->pieces.front().segment.file.path, settings_.store.location);
+    lost_ = true;
+  }
   if (!base_waits && stored < newest) lost_ = true;
   if (settings_.keep_days == 0) return {};
   const archive::Second oldest_kept = to_unix_ms(clock_.wall_now()) / 1000 - settings_.keep_days * 86'400;

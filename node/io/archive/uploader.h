@@ -59,7 +59,8 @@ class Uploader {
   Queue urgent_, later_bases_;
   Status status_;
   std::optional<archive::PeriodName> period_;  // of the last uploaded segment, or else of the saved recording
-  // A store that was unreachable may have been emptied or replaced, so it is listed once it has accepted a segment again.
+  // A store may have been emptied or replaced while it was unreachable or the archiver was stopped, so it is checked once
+  // it has accepted a segment again.
   bool check_after_upload_ = false, check_now_ = false;
   std::vector<std::thread> threads_;
 };
