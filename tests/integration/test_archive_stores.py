@@ -168,4 +168,4 @@ def test_after_a_change_of_the_passphrase_the_archiver_fetches_another_base(spac
     assert "If the remote's passphrase has changed" in archiver.process.log()
     poll(lambda: not archiver.metric("spool_bytes"), 60, "the base is stored")
     archived_state(archiver, node)
-    assert not (archiver.spool / "read-back").exists()
+    assert not list(archiver.spool.glob("read-back/*"))

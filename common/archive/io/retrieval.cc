@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <filesystem>
 #include <set>
 #include <utility>
 
@@ -262,8 +261,7 @@ bool has_unreadable_beginning(Store& store, const RestorePlan& plan, const std::
   if (!require_room(directory_of(scratch), std::max(first.size, last.size))) return false;
   const auto delivers = [&](const StoredFile& file) {
     const bool fetched = store.fetch({&file.path, 1}, scratch).has_value();
-    std::error_code ignored;
-    std::filesystem::remove_all(scratch, ignored);
+    (void)open_store({scratch})->remove({&file.path, 1});
     return fetched;
   };
   return !delivers(first) && delivers(last);

@@ -44,7 +44,7 @@ Result<std::vector<DamagedFile>> verify(Store& store, Catalog& catalog, const st
 
 // Returns whether the store delivers the last segment of the plan but not the first, as it does after a change of its
 // passphrase. A listing does not show that. A store that delivers neither may be unreachable, or accept only uploads.
-// The directory `scratch` is created and deleted.
+// Downloads pass through `scratch`, which is created if necessary.
 bool has_unreadable_beginning(Store& store, const RestorePlan& plan, const std::string& scratch);
 
 }  // namespace holdfast::archive
