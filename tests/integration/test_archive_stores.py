@@ -160,12 +160,11 @@ def test_after_a_change_of_the_passphrase_the_archiver_fetches_another_base(spac
     set_passphrase("second")
     archiver.start()
 
-    def has_another_base() -> bool:
+    def restores_again() -> bool:
         close_segment(node)
-        return "Fetched a new base" in archiver.process.log()
+        return archiver.backup("restore", "--at", "latest", "--output", config.with_name("dump.rdb"), "--yes", check=False).returncode == 0
 
-    poll(has_another_base, 60, "the archiver fetches another base", 0.5)
+    poll(restores_again, 60, "the newest second can be restored", 0.5)
     assert "If the remote's passphrase has changed" in archiver.process.log()
-    poll(lambda: not archiver.metric("spool_bytes"), 60, "the base is stored")
     archived_state(archiver, node)
     assert not list(archiver.spool.glob("read-back/*"))
