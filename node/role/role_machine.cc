@@ -467,11 +467,13 @@ Result<> RoleMachine::take_over(std::string_view replication_id, std::string_vie
   env_.notice("Failover request received for replid {}.", replication_id.substr(0, RunId::kLength));
   if (!is_replica()) return fail("ERR PSYNC FAILOVER can't be sent to a master.");
   if (leaving_) return fail("ERR PSYNC FAILOVER can't be sent to a server that shuts down.");
-  if (env_.links.link().loading || !iequals(replication_id, env_.stream.id().view())) {
+  // A failed full sync may have emptied this node since it last acknowledged the primary's offset.
+  const std::optional<HistoryPosition> position = env_.stream.resume_position();
+  if (env_.links.link().loading || !position || !iequals(replication_id, position->id.view())) {
     return fail("ERR PSYNC FAILOVER replid must match my replid.");
   }
   // FAILOVER FORCE hands over to a replica that has not caught up.
-  const bool complete = parse_int64(next_offset) == env_.stream.offset() + 1;
+  const bool complete = parse_int64(next_offset) == position->offset + 1;
   site_.end_branch(complete);
   const Change change{.to = RoleState::primary, .cause = RoleCause::handover, .complete = complete};
   if (auto done = transition(change); !done) return done;

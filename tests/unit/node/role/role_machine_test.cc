@@ -176,6 +176,13 @@ TEST_F(RoleMachineTest, OnlyAReplicaOfTheSameHistoryThatStaysUpTakesOver) {
   EXPECT_THAT(psync(kSavedId, kSavedOffset, " FAILOVER"), HasSubstr("can't be sent to a master"));
 }
 
+TEST_F(RoleMachineTest, AReplicaThatHasLostItsDataInAFailedSyncDoesNotTakeOver) {
+  start_as_replica();
+  stream_.forget_history();  // The replication ID and the offset stay as they were.
+  EXPECT_THAT(psync(kSavedId, kSavedOffset, " FAILOVER"), HasSubstr("replid must match"));
+  expect_follows(kPeer);
+}
+
 TEST_F(RoleMachineTest, APrimaryThatAwaitsTheClustersConfirmationServesNoSync) {
   start_as_primary();
   role_.await_confirmation();
