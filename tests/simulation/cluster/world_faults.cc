@@ -111,11 +111,12 @@ void World::move_slot() {
       return;
     }
     note("slot {} is given to {}", number, target->host);
-    if (!target->is_ours()) {
-      given_to_reference_.insert(number);
-    } else if (with_keys) {
-      imports_[number] = {.target = target, .incarnation = target->incarnation};
-    }
+    const auto is_reference_that_gets_it = [&](const auto& member) {
+      const bool has_replaced_target = member->is_primary() && member->followed == target->host;
+      return !member->is_ours() && (member.get() == target || has_replaced_target);
+    };
+    if (std::ranges::any_of(members_, is_reference_that_gets_it)) given_to_reference_.insert(number);
+    if (target->is_ours() && with_keys) imports_[number] = {.target = target, .incarnation = target->incarnation};
     // If the source is being replaced, its successor knows nothing of this unless it hears the target.
     const Nanos unsure = Millis(100) + (source->serves(number) ? Millis(0) : shape_.node_timeout);
     forced_until_ = std::max(forced_until_, now() + unsure);
@@ -151,8 +152,8 @@ void World::heal() {
   }
 }
 
-// A node by Redis's rules gives an imported slot up for a late claim of its source, and then nobody claims it: a case for
-// `redis-cli --cluster fix`.
+// A node by Redis's rules gives an imported slot up for a late claim of its source. Nor does it adopt a slot that was given to
+// the primary that it has replaced. Nobody claims the slot then, which is a case for `redis-cli --cluster fix`.
 void World::fix_dropped_slots() {
   for (const unsigned slot : std::exchange(given_to_reference_, {})) {
     if (std::ranges::any_of(members_, [&](const auto& member) { return member->owner(slot) == member->id; })) continue;
