@@ -189,6 +189,10 @@ void MemberFile::rewrite() {
   if (exists_) store_.write(path_, text());
 }
 
+void MemberFile::retry() {
+  if (store_.failed()) rewrite();
+}
+
 void MemberFile::create() {
   if (path_.empty()) path_ = path_of("node", "state");
   if (!std::exchange(exists_, true)) store_.write(path_, text());

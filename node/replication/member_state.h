@@ -66,7 +66,8 @@ class StateStore {
   virtual ~StateStore() = default;
   virtual std::optional<std::string> read(const std::string& path) = 0;
   virtual void write(const std::string& path, std::string text) = 0;  // may finish in the background
-  virtual Result<> finish() = 0;  // waits until the last write is on disk, or has failed
+  virtual Result<> finish() = 0;                 // waits until the last write is on disk, or has failed
+  virtual bool failed() const { return false; }  // the last write has ended with an error
   virtual void remove(const std::string& path) = 0;
   virtual void unreadable(const std::string& /*path*/) {}  // reports a file that is damaged, and is ignored
 };
@@ -93,6 +94,7 @@ class MemberFile {
   void create();    // begins to keep the file, if it does not exist yet
   Result<> sync();  // does the same, and returns once the file is on disk
   void rewrite();   // writes an existing file in the background, even if nothing has changed
+  void retry();     // does that if the last write has failed; call it every second
 
  private:
   std::string path_of(std::string_view name, std::string_view extension) const;

@@ -554,6 +554,7 @@ void RoleMachine::consider_step_down(const Hello& hello, bool names_us) {
 void RoleMachine::replicas_changed() {
   site_durability_.note_replicas();  // This comes first, because Membership may disconnect replicas.
   membership_.note_replicas();
+  env_.member_file.retry();
   announce_site();
 }
 

@@ -387,6 +387,21 @@ def test_a_failed_save_keeps_the_old_dump_and_stops_writes(disk, rule, text):
         assert client.get("later") == FILLER[::-1] and client.get("other") == "again"
 
 
+# --- The state file ---
+
+
+def test_a_state_file_that_could_not_be_written_is_written_once_the_disk_has_room(disk: faulty_disk.Disk) -> None:
+    server = disk.start(LOGGED)
+    state = disk.data / f"node-{disk.port}.state"
+    disk.space.node("first", f"replicaof 127.0.0.1 {disk.port}\n")
+    poll(lambda: state.exists() and state.read_text().count("\nreplica ") == 1, 20, "the state file lists the first replica")
+    disk.rules("write ENOSPC *.state*")
+    disk.space.node("second", f"replicaof 127.0.0.1 {disk.port}\n")
+    server.wait_log(f"Can't write .*{state.name}: .*{FULL}")
+    disk.rules()
+    poll(lambda: state.read_text().count("\nreplica ") == 2, 20, "the state file lists both replicas")
+
+
 # --- What is found at the start ---
 
 

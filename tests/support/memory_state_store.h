@@ -17,14 +17,17 @@ struct MemoryStateStore final : node::StateStore {
   }
   void write(const std::string& path, std::string text) override {
     ++writes;
+    has_failed = full;
     if (!full) files[path] = std::move(text);
   }
+  bool failed() const override { return has_failed; }
   Result<> finish() override { return full ? fail("No space left on device") : Result<>(); }
   void remove(const std::string& path) override { files.erase(path); }
 
   std::map<std::string, std::string> files;
   size_t writes = 0;
   bool full = false;  // writes fail
+  bool has_failed = false;
 };
 
 }  // namespace holdfast::test

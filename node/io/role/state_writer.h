@@ -21,6 +21,7 @@ class StateWriter final : public StateStore {
   std::optional<std::string> read(const std::string& path) override;
   void write(const std::string& path, std::string text) override;  // logs the first of consecutive failures
   Result<> finish() override { return file_ ? file_->finish() : Result<>(); }
+  bool failed() const override { return failed_ && !pending().any(); }
   void remove(const std::string& path) override { (void)process::StateFile(files_, path).remove(); }
   void unreadable(const std::string& path) override;
   void set_disk_stalls(bool stalls) { disk_stalls_ = stalls; }  // see WriteWaits::disk_stalls

@@ -68,6 +68,11 @@ TEST(StrictSimulation, AFailoverThatOvertakesARecoveryKeepsTheNewestData) {
   }
 }
 
+// Both nodes get new voter IDs while their disks are full. One has room again before the power fails a second time.
+TEST(StrictSimulation, AVoterIdIsSavedOnceTheDiskHasRoom) {
+  run_seeds({863607390, 1}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
+}
+
 TEST(StrictSimulation, OneSeedIsOneHistory) {
   expect_deterministic({1, 3}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
 }

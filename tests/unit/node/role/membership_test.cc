@@ -473,6 +473,21 @@ TEST_F(MembershipTest, TheStateFileKeepsEverythingEvenWithOtherLineEnds) {
   EXPECT_FALSE(saved_state()) << "a file that has lost its end";
 }
 
+TEST_F(MembershipTest, AFailedWriteOfTheStateFileIsRepeatedUntilItSucceeds) {
+  start_as_primary();
+  role_.replicas_changed();
+  store_.full = true;
+  ASSERT_EQ(order("GROUP - 3 - group -"), "OK");
+  role_.replicas_changed();
+  EXPECT_FALSE(saved_state().value_or(MemberState()).group);
+  store_.full = false;
+  role_.replicas_changed();
+  EXPECT_TRUE(saved_state().value_or(MemberState()).group);
+  const size_t writes = store_.writes;
+  role_.replicas_changed();
+  EXPECT_EQ(store_.writes, writes);
+}
+
 TEST_F(MembershipTest, TheReplicaRecordOfTheLastReleaseIsImported) {
   store_.files[join_path(config_.directory, "replicas-6379.record")] = fmt::format(
       "# Written by holdfast-node\nhistory {} 60\nhistory {} 9223372036854775807\nreplica 10.0.0.2 6379\nemptied 70\n",
