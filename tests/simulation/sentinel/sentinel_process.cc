@@ -124,9 +124,10 @@ void SentinelProcess::connect(const sentinel::ConnectLink& connect) {
   if (server == nullptr) server = &world_.nowhere();
   links_[connect.link] = Outgoing{.server = server, .kind = connect.kind};
   const ClientLink client{index_, incarnation, connect.link, connect.kind};
-  world_.network().send(host, server->host, [this, server, client] {
-    if (!server->up) {
-      const auto how = server->vanished ? sentinel::LinkEnd::lost : sentinel::LinkEnd::refused;
+  world_.network().send(host, server->host, [this, server, client, address = connect.address] {
+    const bool has_moved = server->up && world_.process_at(address) != server;  // while the packet was on its way
+    if (!server->up || has_moved) {
+      const auto how = server->vanished || has_moved ? sentinel::LinkEnd::lost : sentinel::LinkEnd::refused;
       return world_.network().send(server->host, *this, client.incarnation,
                                    [this, client, how] { link_down(client.link, how); });
     }
