@@ -15,8 +15,8 @@ class CacheOnIoredis {
     this.entries = new Map(); // key: { reply: a promise, value: once it has come }
     this.hits = 0;
     this.invalidated = () => {}; // called with a key and the value that was kept, if one was
-    this.data = connect({});
-    this.signals = connect({ autoResubscribe: false, autoResendUnfulfilledCommands: false });
+    this.data = connect({ protocol: 2 }); // With RESP3, which is its default, ioredis discards invalidations.
+    this.signals = connect({ protocol: 2, autoResubscribe: false, autoResendUnfulfilledCommands: false });
     this.signals.on('messageBuffer', (channel, keys) => this.hear(keys));
     this.signals.on('ready', () => this.listen());
     this.data.on('ready', () => this.track());

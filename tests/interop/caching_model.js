@@ -72,8 +72,8 @@ async function onNodeRedis() {
   const socket = { reconnectStrategy: () => 50 };
   const clientSideCache = places.length ? new BasicPooledClientSideCache() : new BasicClientSideCache();
   const client = places.length
-    ? createSentinel({ name, sentinelRootNodes: places, RESP: 3, clientSideCache, nodeClientOptions: { socket }, sentinelClientOptions: { socket } })
-    : createClient({ RESP: 3, clientSideCache, socket: { ...socket, port: Number(name) } });
+    ? createSentinel({ name, sentinelRootNodes: places, clientSideCache, nodeClientOptions: { socket }, sentinelClientOptions: { socket } })
+    : createClient({ clientSideCache, socket: { ...socket, port: Number(name) } });
   await client.on('error', () => {}).connect();
   const reader = new Reader('node-redis', {
     get: (key) => client.get(key),

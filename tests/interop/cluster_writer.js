@@ -1,9 +1,11 @@
-// Keeps writing to a cluster through a library with its defaults: node cluster_writer.js ioredis|node-redis <port>...
+// Keeps writing to a cluster through a library with its defaults: node cluster_writer.js ioredis|node-redis <key prefix> <port>...
 //
 // Prints what cluster_writer.py prints. Ends on SIGTERM.
 'use strict';
+const protocol = require('./protocol.js');
+
 const LANES = 4;
-const [library, ...ports] = process.argv.slice(2);
+const [library, prefix, ...ports] = process.argv.slice(2);
 const places = ports.map((port) => ({ host: '127.0.0.1', port: Number(port) }));
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const told = { acknowledged: Array(LANES).fill(0), longest: 0, errors: {} };
@@ -11,10 +13,10 @@ const told = { acknowledged: Array(LANES).fill(0), longest: 0, errors: {} };
 async function connect() {
   if (library === 'ioredis') {
     const { Cluster } = require('ioredis');
-    return new Cluster(places).on('error', () => {});
+    return new Cluster(places, { redisOptions: protocol.ioredis }).on('error', () => {});
   }
   const { createCluster } = require('redis');
-  return createCluster({ rootNodes: places.map((socket) => ({ socket })) }).on('error', () => {}).connect();
+  return createCluster({ rootNodes: places.map((socket) => ({ socket })), ...protocol.nodeRedis }).on('error', () => {}).connect();
 }
 
 async function write(client, lane) {
@@ -22,7 +24,7 @@ async function write(client, lane) {
     const begun = Date.now();
     for (let done = false; !done; await pause(5)) {
       try {
-        await client.set(`${library}:${lane}:${number}`, String(number));
+        await client.set(`${prefix}:${lane}:${number}`, String(number));
         done = true;
       } catch (error) {
         const text = String(error.message).replace(/[0-9.:]+/g, '#');

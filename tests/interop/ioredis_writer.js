@@ -5,6 +5,7 @@
 'use strict';
 const Redis = require('ioredis');
 
+const protocol = require('./protocol.js');
 const tls = require('./tls.js');
 
 const [name, ...ports] = process.argv.slice(2);
@@ -15,6 +16,7 @@ const options = {
   retryStrategy: () => 50,
   reconnectOnError: (error) => (error.message.startsWith('READONLY') ? 2 : false),
   maxRetriesPerRequest: null,
+  ...protocol.ioredis,
   ...(tls && { tls, sentinelTLS: tls, enableTLSForSentinelMode: true }),
 };
 const say = (line) => process.stdout.write(JSON.stringify(line) + '\n');

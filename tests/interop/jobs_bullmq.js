@@ -7,6 +7,7 @@
 'use strict';
 const Redis = require('ioredis');
 const { FlowProducer, Queue, Worker } = require('bullmq');
+const protocol = require('./protocol.js');
 
 const [role, count, name, ...ports] = process.argv.slice(2);
 const QUEUE = 'mail';
@@ -20,8 +21,9 @@ const throughSentinel = {
   sentinelRetryStrategy: () => 50,
   retryStrategy: () => 50,
   maxRetriesPerRequest: null,
+  ...protocol.ioredis,
 };
-const connect = () => (url ? new Redis(url, { retryStrategy: null, maxRetriesPerRequest: null }) : new Redis(throughSentinel));
+const connect = () => (url ? new Redis(url, { retryStrategy: null, maxRetriesPerRequest: null, ...protocol.ioredis }) : new Redis(throughSentinel));
 const connection = () => (url ? connect().on('error', complain) : throughSentinel);
 const lockDuration = url ? 120000 : 5000; // Behind the proxy no job needs to be recovered, so no lock should expire.
 

@@ -7,6 +7,7 @@ const readline = require('readline');
 const Redis = require('ioredis');
 const Redlock = require('redlock');
 const { RateLimiterRedis } = require('rate-limiter-flexible');
+const protocol = require('./protocol.js');
 
 const [name, ...ports] = process.argv.slice(2);
 const client = new Redis({
@@ -15,6 +16,7 @@ const client = new Redis({
   sentinelRetryStrategy: () => 50,
   retryStrategy: () => 50,
   maxRetriesPerRequest: null,
+  ...protocol.ioredis,
 }).on('error', () => {});
 const redlock = new Redlock([client], { retryCount: 0 });
 const limiter = new RateLimiterRedis({ storeClient: client, points: 10, duration: 60 });

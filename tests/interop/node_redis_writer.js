@@ -4,6 +4,7 @@
 // since node-redis does not say which replica answered. Ends on SIGTERM.
 'use strict';
 const { createSentinel } = require('redis');
+const protocol = require('./protocol.js');
 const tls = require('./tls.js');
 
 const [name, ...ports] = process.argv.slice(2);
@@ -44,6 +45,7 @@ async function run(order) {
     nodeClientOptions: reconnect,
     sentinelClientOptions: reconnect,
     replicaPoolSize: reads ? 1 : 0,
+    ...protocol.nodeRedis,
   });
   client.on('error', (error) => say({ error: String(error) }));
   await client.connect();

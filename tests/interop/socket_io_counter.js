@@ -14,6 +14,7 @@ const Ioredis = require('ioredis');
 const { createClient } = require('redis');
 const { Server } = require('socket.io');
 const { io: connectUser } = require('socket.io-client');
+const protocol = require('./protocol.js');
 
 const MAX_OPEN_ROUNDS = 50;
 
@@ -63,8 +64,8 @@ async function playRound(servers, round) {
 
 async function count(firstUrl, secondUrl) {
   const servers = [
-    await startServer('node-redis', () => createClient({ url: firstUrl }).connect()),
-    await startServer('ioredis', () => new Ioredis(secondUrl)),
+    await startServer('node-redis', () => createClient({ url: firstUrl, ...protocol.nodeRedis }).connect()),
+    await startServer('ioredis', () => new Ioredis(secondUrl, protocol.ioredis)),
   ];
   const printed = [];
   for (let round = 1; ; round++) {

@@ -10,6 +10,7 @@ const { createAdapter } = require('@socket.io/redis-adapter');
 const { createClient } = require('redis');
 const { Server } = require('socket.io');
 const { io: connectUser } = require('socket.io-client');
+const protocol = require('./protocol.js');
 
 function print(event, id) {
   console.log(JSON.stringify({ event, id }));
@@ -20,7 +21,7 @@ function report(error) {
 }
 
 async function serve(name, url) {
-  const connect = () => createClient({ url }).on('error', report).connect();
+  const connect = () => createClient({ url, ...protocol.nodeRedis }).on('error', report).connect();
   const listener = http.createServer();
   const io = new Server(listener, { adapter: createAdapter(await connect(), await connect()) });
   await once(listener.listen(0, '127.0.0.1'), 'listening');

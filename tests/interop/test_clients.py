@@ -22,12 +22,13 @@ from certificates import Certificates
 from harness import ROOT, SLOW, Group, poll, time_limit
 
 HERE = pathlib.Path(__file__).resolve().parent
+both_protocols = pytest.mark.parametrize("resp2", [False, True], ids=["resp3", "resp2"])
 
 
 class PythonClient:
     """redis-py's Sentinel client, as an application uses it: write, and on an error try again."""
 
-    key = "redis-py"
+    key = title = "redis-py"
 
     def __init__(self, space, group):
         tls = space.certificates.client() if space.certificates else {}
@@ -101,21 +102,28 @@ class ProcessClient:
         self._process.stop()
 
 
-def node_script(package, script):
+def node_script(package, script, resp2=False):
+    """Returns the command that runs a script. Its libraries use their default protocol, RESP3, unless `resp2` is set (protocol.js)."""
     if not (HERE / "node_modules" / package).exists():
         pytest.fail(f"{package} is not installed: run `npm ci` in tests/interop (tests/run does)")
-    return ["node", HERE / script]
+    return [*(["env", "HOLDFAST_RESP2=1"] if resp2 else []), "node", HERE / script]
 
 
 class IoredisClient(ProcessClient):
-    key = "ioredis"
+    key = title = "ioredis"
+    resp2 = False
 
     def argv(self, space):
-        return node_script("ioredis", "ioredis_writer.js")
+        return node_script("ioredis", "ioredis_writer.js", self.resp2)
+
+
+class IoredisResp2Client(IoredisClient):
+    title, resp2 = "ioredis-resp2", True
 
 
 class NodeRedisClient(ProcessClient):
-    key = "node-redis"
+    key = title = "node-redis"
+    resp2 = False
 
     def __init__(self, space, group, at_once=True):
         super().__init__(space, group)
@@ -123,11 +131,15 @@ class NodeRedisClient(ProcessClient):
             self.order(b"write and read")
 
     def argv(self, space):
-        return node_script("redis", "node_redis_writer.js")
+        return node_script("redis", "node_redis_writer.js", self.resp2)
+
+
+class NodeRedisResp2Client(NodeRedisClient):
+    title, resp2 = "node-redis-resp2", True
 
 
 class RedigoClient(ProcessClient):
-    key = "redigo"
+    key = title = "redigo"
 
     def argv(self, space):
         program = space.folder / "redigo_writer"
@@ -138,6 +150,9 @@ class RedigoClient(ProcessClient):
             pytest.fail("there is no go: install the packages that deploy/packages.txt names for tests")
         subprocess.run(["go", "build", "-o", program, HERE / "redigo_writer.go"], env=environment, check=True, timeout=500)
         return [program]
+
+
+NODE_CLIENTS = (IoredisClient, IoredisResp2Client, NodeRedisClient, NodeRedisResp2Client)
 
 
 def last(client, kind):
@@ -156,10 +171,10 @@ def group(space):
 
 
 @pytest.mark.parametrize("library, mode", [
-    *((library, "plain") for library in (PythonClient, IoredisClient, NodeRedisClient, RedigoClient)),
-    *((library, "tls") for library in (PythonClient, IoredisClient, NodeRedisClient)),
-    *(pytest.param(library, "strict", marks=pytest.mark.ours) for library in (PythonClient, IoredisClient, NodeRedisClient)),
-], ids=lambda value: value.key if isinstance(value, type) else value)  # fmt: skip
+    *((library, "plain") for library in (PythonClient, *NODE_CLIENTS, RedigoClient)),
+    *((library, "tls") for library in (PythonClient, *NODE_CLIENTS)),
+    *(pytest.param(library, "strict", marks=pytest.mark.ours) for library in (PythonClient, *NODE_CLIENTS)),
+], ids=lambda value: value.title if isinstance(value, type) else value)  # fmt: skip
 def test_clients_keep_writing_and_reading_through_a_failover(space, library, mode, capsys, tmp_path):
     if mode == "tls":
         space.certificates = Certificates(tmp_path)
@@ -185,18 +200,19 @@ def test_clients_keep_writing_and_reading_through_a_failover(space, library, mod
     gaps = [a["at"] for a in answers if "ok" in a and a["at"] <= first]
     time_limit(max(b - a for a, b in zip(gaps, gaps[1:])) > 100, "the fault went unnoticed: it cannot have hit the writer")
     with capsys.disabled():
-        print(f"\n{client.key}: wrote to the new primary {first - killed_at:.0f} ms after the kill "
+        print(f"\n{client.title}: wrote to the new primary {first - killed_at:.0f} ms after the kill "
               f"(down-after 1000), read that back from a replica by {first_read - killed_at:.0f} ms")
     if mode == "plain":
-        record(client.key, round(first - killed_at), round(first_read - killed_at))
+        record(client.title, round(first - killed_at), round(first_read - killed_at))
 
 
 @pytest.mark.ours
-def test_clients_that_ask_while_a_replica_is_slow_to_move(space):
+@pytest.mark.parametrize("library", [NodeRedisClient, NodeRedisResp2Client], ids=lambda library: library.title)
+def test_clients_that_ask_while_a_replica_is_slow_to_move(space, library):
     """The new primary is presented as healthy as soon as there is one, though a replica stands still on its way to it."""
     group = Group(space, down_after_ms=600_000)  # whoever stands still is not down for long
     slow = group.nodes[2]
-    node_redis = NodeRedisClient(space, group, at_once=False)
+    node_redis = library(space, group, at_once=False)
     slow.pause()
     group.primary.kill()
     assert group.sentinels[0].cli("SENTINEL", "FAILOVER", group.name, "TO", "127.0.0.1", group.nodes[1].port).strip() == "OK"

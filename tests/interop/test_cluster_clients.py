@@ -19,19 +19,20 @@ import pytest
 import tiers
 from cluster import Cluster, info, node_id
 from harness import HOLDFAST, REDIS, poll
+from test_clients import node_script
 
 HERE = pathlib.Path(__file__).resolve().parent
 FAILOVERS = int(os.environ.get("HOLDFAST_CLUSTER_FAILOVERS", "3"))
 TIMEOUT_MS = 3000  # longer than a busy machine lets a process wait: redis-cli ends a reshard at the first CLUSTERDOWN
 OURS, MIXED = (HOLDFAST,) * 6, (HOLDFAST, REDIS) * 3
 
-# How each is started, and what it leaves to the application when a node has gone.
-LIBRARIES = {
-    "redis-py": ([sys.executable, HERE / "cluster_writer.py"], "Connection|Error #|cluster is down|TTL exhausted|cannot pickle"),
-    "ioredis": (["node", HERE / "cluster_writer.js", "ioredis"], "Too many Cluster redirections|Connection is closed"),
-    "node-redis": (["node", HERE / "cluster_writer.js", "node-redis"],
-                   "Socket closed|ECONNRE|CLUSTERDOWN|client is closed|Disconnects client"),
+# What each library leaves to the application when a node has gone.
+EXPECTED_ERRORS = {
+    "redis-py": "Connection|Error #|cluster is down|TTL exhausted|cannot pickle",
+    "ioredis": "Too many Cluster redirections|Connection is closed",
+    "node-redis": "Socket closed|ECONNRE|CLUSTERDOWN|client is closed|Disconnects client|timed out after #ms waiting to be sent",
 }
+LIBRARIES = [*EXPECTED_ERRORS, "ioredis-resp2", "node-redis-resp2"]
 
 
 class Writer:
@@ -39,7 +40,12 @@ class Writer:
 
     def __init__(self, space, library, nodes):
         self.library = library
-        argv, self._expected = LIBRARIES[library]
+        name = library.removesuffix("-resp2")
+        self._expected = EXPECTED_ERRORS[name]
+        if name == "redis-py":
+            argv = [sys.executable, HERE / "cluster_writer.py"]
+        else:
+            argv = [*node_script("redis", "cluster_writer.js", resp2=name != library), name, library]
         self._events = []  # how many writes each lane had made after it, and what it was
         self._process = space.run(library, [*argv, *(node.port for node in nodes)])
 

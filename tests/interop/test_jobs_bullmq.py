@@ -8,18 +8,19 @@ import pytest
 
 import jobs
 from harness import Group
-from test_clients import node_script
+from test_clients import both_protocols, node_script
 
 TICKS = 40
 
 
+@both_protocols
 @pytest.mark.parametrize("strict", jobs.MODES)
-def test_no_job_is_lost_in_a_failover(space, strict):
+def test_no_job_is_lost_in_a_failover(space, strict, resp2):
     count = jobs.COUNT * 3 // 10 if strict else jobs.COUNT
     group = Group(space, strict=strict, down_after_ms=1000)
 
     def program(role):
-        return jobs.Program(space, role, [*node_script("bullmq", "jobs_bullmq.js"), role, count, group.name,
+        return jobs.Program(space, role, [*node_script("bullmq", "jobs_bullmq.js", resp2), role, count, group.name,
                                           *[s.port for s in group.sentinels]], env={"HOLDFAST_STRICT": "yes"} if strict else {})
 
     worker, producer = program("work"), program("add")

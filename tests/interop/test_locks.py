@@ -65,8 +65,10 @@ class DjangoRedis(RedisPy):
 class Ioredis:
     """redlock and rate-limiter-flexible."""
 
+    resp2 = False
+
     def __init__(self, space, group):
-        argv = [*node_script("redlock", "locks.js"), group.name, *[s.port for s in group.sentinels]]
+        argv = [*node_script("redlock", "locks.js", self.resp2), group.name, *[s.port for s in group.sentinels]]
         self.process = space.run("locks", argv, stdin=subprocess.PIPE)
         self.answers = 0
 
@@ -81,7 +83,11 @@ class Ioredis:
         return lambda word: self.order(name, word)
 
 
-@pytest.mark.parametrize("library", [RedisPy, DjangoRedis, Ioredis])
+class IoredisResp2(Ioredis):
+    resp2 = True
+
+
+@pytest.mark.parametrize("library", [RedisPy, DjangoRedis, Ioredis, IoredisResp2])
 def test_locks_and_limits_hold_through_a_failover(space, library):
     group = Group(space, down_after_ms=1000)
     user = library(space, group)

@@ -22,7 +22,7 @@ import jobs
 import tiers
 from client_sites import LoopbackSite, Site, WholeSite, url_of
 from harness import Workspace, poll
-from test_clients import node_script
+from test_clients import both_protocols, node_script
 from test_jobs_bullmq import TICKS
 from whole_group import WHOLE
 
@@ -76,9 +76,10 @@ def test_counters_miss_no_number(site):
     commands = {
         "redis-cli": ["redis-cli", "--no-auth-warning", "-u", site.url, "-r", -1, "-i", 0.005, "INCR", "redis-cli"],
         "redis-py": [sys.executable, HERE / "url_counter.py", site.url],
-        "ioredis": [*node_script("ioredis", "url_counter.js"), "ioredis", site.url],
-        "node-redis": [*node_script("redis", "url_counter.js"), "node-redis", site.url],
     }
+    for library, package in {"ioredis": "ioredis", "node-redis": "redis"}.items():
+        for name, resp2 in {library: False, f"{library}-resp2": True}.items():
+            commands[name] = [*node_script(package, "url_counter.js", resp2), library, site.url, name]
     count_through(site, commands, [site.crash])
 
 
@@ -112,21 +113,23 @@ def test_php_sessions_and_djangos_cache(site):
 
 
 @pytest.mark.timing  # The new primary waits only half a second for a proxy's subscribers.
+@both_protocols
 @pytest.mark.parametrize("proxies", [tiers.long(1), 2])
 @sites()
-def test_socket_io(site, proxies):
+def test_socket_io(site, proxies, resp2):
     """With a proxy for each server, one server can count subscribers before the other proxy has found the new primary."""
     second = site.start_second_proxy() if proxies == 2 else site.proxy
-    argv = [*node_script("socket.io", "socket_io_counter.js"), site.url, url_of(second)]
+    argv = [*node_script("socket.io", "socket_io_counter.js", resp2), site.url, url_of(second)]
     count_through(site, {"socket.io": argv}, site.failovers)
 
 
+@both_protocols
 @sites(ci=["whole-strict"])
-def test_bullmq(site):
+def test_bullmq(site, resp2):
     count = 500
 
     def program(role):
-        return site.program(role, *node_script("bullmq", "jobs_bullmq.js"), role, count)
+        return site.program(role, *node_script("bullmq", "jobs_bullmq.js", resp2), role, count)
 
     worker, producer = program("work"), program("add")
     jobs.wait_for([worker], "done", count // 5)

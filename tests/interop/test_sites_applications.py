@@ -12,14 +12,14 @@ from sites import Site, Sites
 from test_clients import node_script
 
 pytestmark = pytest.mark.ours
-LIMITERS = {"django": ["fixed-window", "moving-window"], "express": ["fixed-window"]}
+LIMITERS = {"django": ["fixed-window", "moving-window"], "express": ["fixed-window"], "express-resp2": ["fixed-window"]}
 
 
 class Shop:
     def __init__(self, framework: str, site: Site) -> None:
         self.site, self.port = site, free_port()
         django = [sys.executable, ROOT / "tests/interop/django_shop.py"]
-        program = django if framework == "django" else node_script("express", "express_shop.js")
+        program = django if framework == "django" else node_script("express", "express_shop.mjs", resp2=framework == "express-resp2")
         site.space.run(f"{framework}-{self.port}", [*program, f"redis://127.0.0.1:{site.entry.port}/0", self.port])
         poll(lambda: self.get("user") is None, 60, "the application serves requests")
 

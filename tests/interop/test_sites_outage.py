@@ -29,14 +29,14 @@ ALLOWANCES = {"keys": 1000, "site_metadata_bytes": MB // 2, "used_memory": 4 * M
 
 
 class Chat:
-    """The Socket.IO servers, by the names under which they broadcast."""
+    """The Socket.IO servers, by the names under which they broadcast. Virginia's uses RESP2, and the others RESP3."""
 
     def __init__(self, space: Workspace) -> None:
         self.space = space
         self.servers: dict[str, jobs.Program] = {}
 
     def start(self, name: str, site: Site) -> None:
-        argv = [*node_script("socket.io", "socket_io_site.js"), name, f"redis://127.0.0.1:{site.entry.port}"]
+        argv = [*node_script("socket.io", "socket_io_site.js", resp2=name == "virginia"), name, f"redis://127.0.0.1:{site.entry.port}"]
         self.servers[name] = jobs.Program(self.space, f"chat-{name}", argv)
 
     def wait_heard(self) -> None:

@@ -1,13 +1,14 @@
-// An Express application with connect-redis sessions and rate-limiter-flexible: node express_shop.js <Redis URL> <HTTP port>
-'use strict';
-const express = require('express');
-const session = require('express-session');
-const { RedisStore } = require('connect-redis');
-const { RateLimiterRedis } = require('rate-limiter-flexible');
-const { createClient } = require('redis');
+// An Express application with connect-redis sessions and rate-limiter-flexible: node express_shop.mjs <Redis URL> <HTTP port>
+// It is an ES module because connect-redis cannot be loaded with require().
+import express from 'express';
+import session from 'express-session';
+import { RedisStore } from 'connect-redis';
+import { RateLimiterRedis } from 'rate-limiter-flexible';
+import { createClient } from 'redis';
+import protocol from './protocol.js';
 
 const [url, port] = process.argv.slice(2);
-const client = createClient({ url }).on('error', () => {});
+const client = createClient({ url, ...protocol.nodeRedis }).on('error', () => {});
 const limiter = new RateLimiterRedis({ storeClient: client, useRedisPackage: true, points: 10, duration: 3600 });
 const app = express();
 
