@@ -164,3 +164,13 @@ def test_libraries_go_on_writing(space, kind, kinds, capsys):
     assert not {writer.library: writer.errors() for writer in writers if writer.errors()}
     for writes in lost.values():
         assert all(event.startswith(f"kill {REDIS},") and count == 1 for (event, _), count in writes.items()), lost
+
+
+def test_libraries_leave_a_primary_that_stays_down(space, kind):
+    """This leaves out redis-py, whose version 4.3 waits for the old address."""
+    cluster = Cluster(space, (kind,) * 6, timeout=TIMEOUT_MS).create()
+    writers = [Writer(space, library, cluster.nodes) for library in LIBRARIES if library != "redis-py"]
+    wait_for_more(writers)
+    cluster.primaries()[0].kill()
+    wait_for_more(writers, 100)  # Each lane has keys in the dead primary's slots among these.
+    assert not {writer.library: writer.errors() for writer in writers if writer.errors()}
