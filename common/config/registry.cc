@@ -170,7 +170,9 @@ Option& Registry::accept(std::string name, Words& field, Flags flags, std::strin
 Option& Registry::ignore(std::string name, Flags flags, std::string help) {
   Codec<Words> codec = any_words_codec();
   codec.lines = [](const Words& value) {
-    return value.empty() ? std::vector<Option::Line>() : std::vector<Option::Line>{Option::Line{value}};
+    std::vector<Option::Line> lines;
+    if (!value.empty()) lines.push_back(Option::Line{value});
+    return lines;
   };
   return custom<Words>(std::move(name), accepted_.emplace_back(), std::move(codec),
                        flags | kNoEffect | kHidden | kRaw | kShownIfSet, std::move(help));

@@ -47,11 +47,12 @@ std::string top_nodes_text(const Json& nodes, const StatusView& view) {
     const std::string member = node.at("member"), role = node.at("role"), problem = node.at("problem");
     const double busy = node.at("main_thread_cpu_percent");
     if (!problem.empty()) problems += wrapped(problem, 0, 2, view.width);
-    table.add(
-        node.at("measured_ms") == 0
-            ? top_row({"-", "-", "-"}, {{member}, {role}, {"no data", Tone::warning}}, Tone::plain)
-            : top_rates(node,
-                        {{member}, {role}, {fmt::format("{:.0f}%", busy), busy >= 90 ? Tone::bad : Tone::plain}}));
+    if (node.at("measured_ms") == 0) {
+      table.add(top_row({"-", "-", "-"}, {{member}, {role}, {"no data", Tone::warning}}, Tone::plain));
+    } else {
+      table.add(
+          top_rates(node, {{member}, {role}, {fmt::format("{:.0f}%", busy), busy >= 90 ? Tone::bad : Tone::plain}}));
+    }
   }
   return table.text(view.colours) + problems;
 }

@@ -15,7 +15,6 @@ namespace holdfast::sentinel {
 namespace {
 
 using enum Recovers;
-using fmt::format;
 
 // By then, the other sentinels would also have noticed a primary that is really down.
 constexpr Seconds kDisagreement{3};
@@ -80,8 +79,8 @@ class Judge {
     return !contact.connected && facts != group_.addresses.end() && facts->second.refuses_connections;
   }
   std::string reached_sentinels() const {
-    return format("This sentinel reaches only {} of the {} sentinels, including itself", group_.ok_sentinels,
-                  group_.sentinels);
+    return fmt::format("This sentinel reaches only {} of the {} sentinels, including itself", group_.ok_sentinels,
+                       group_.sentinels);
   }
   // Returns the reason without the advice that follows it.
   std::string strict_obstacle() const {
@@ -112,29 +111,29 @@ class Judge {
     const bool one = troubled_.size() == 1;
     switch (worst_ == nullptr ? by_itself : worst_->recovers) {
       case needs_operator:
-        return expect(needs_operator, format("The group does not {} by itself.", event));
+        return expect(needs_operator, fmt::format("The group does not {} by itself.", event));
       case unknown:
-        return expect(unknown, format("This sentinel cannot tell whether the group will {} by itself.", event));
+        return expect(unknown, fmt::format("This sentinel cannot tell whether the group will {} by itself.", event));
       case when_members_return:
-        return expect(when_members_return, format("The group will {} by itself when {} {} back.", event,
-                                                  listing(troubled_), one ? "is" : "are"));
+        return expect(when_members_return, fmt::format("The group will {} by itself when {} {} back.", event,
+                                                       listing(troubled_), one ? "is" : "are"));
       default:
-        return expect(by_itself, format("The group will {} by itself.", event));
+        return expect(by_itself, fmt::format("The group will {} by itself.", event));
     }
   }
 
   void judge_serving() {
     const bool is_strict_ready = !group_.strict || (group_.strict->state == "on" && !waits_in_strict_mode());
     if (troubled_.empty() && can_fail_over() && is_strict_ready && !status_.isolated) {
-      status_.summary =
-          format("{} is the primary and accepts writes. All members are up, and a failover is possible.", primary());
+      status_.summary = fmt::format(
+          "{} is the primary and accepts writes. All members are up, and a failover is possible.", primary());
       return;
     }
     status_.health = Health::degraded;
-    status_.summary = format("{} is the primary and accepts writes", primary());
+    status_.summary = fmt::format("{} is the primary and accepts writes", primary());
     if (!troubled_.empty())
       status_.summary +=
-          format(", but {} {}", listing(troubled_), troubled_.size() == 1 ? "has a problem" : "have problems");
+          fmt::format(", but {} {}", listing(troubled_), troubled_.size() == 1 ? "has a problem" : "have problems");
     status_.summary += ". " + margin();
     expect_from_members("recover");
     if (!report_.abstention.empty()) return expect_abstention();
@@ -147,7 +146,7 @@ class Judge {
       expect(unknown, "No replica is eligible: " + verdicts() + ".",
              "If this lasts, add a replica that can be promoted.");
     } else if (waits_in_strict_mode()) {
-      expect(unknown, format("Strict mode is waiting: {}.", strict_obstacle()),
+      expect(unknown, fmt::format("Strict mode is waiting: {}.", strict_obstacle()),
              "Check that at least three Holdfast sentinels are up.");
     }
   }
@@ -162,7 +161,7 @@ class Judge {
   std::string verdicts() const {
     std::vector<std::string> phrases;
     for (const CandidateVerdict& each : group_.candidates)
-      phrases.push_back(format("{} {}", status_.name_at(each.address), verdict_phrase(each.verdict)));
+      phrases.push_back(fmt::format("{} {}", status_.name_at(each.address), verdict_phrase(each.verdict)));
     return listing(phrases);
   }
 
@@ -173,9 +172,9 @@ class Judge {
 
   void expect_pause() {
     expect(needs_operator,
-           format("Failovers are paused, because the quorum of {} exceeds the {} known.", group_.quorum,
-                  page::count_words(group_.sentinels, "sentinel")),
-           format("Start more sentinels, or lower the quorum with SENTINEL SET {} quorum.", group_.name));
+           fmt::format("Failovers are paused, because the quorum of {} exceeds the {} known.", group_.quorum,
+                       page::count_words(group_.sentinels, "sentinel")),
+           fmt::format("Start more sentinels, or lower the quorum with SENTINEL SET {} quorum.", group_.name));
   }
 
   void expect_strict() {
@@ -188,8 +187,9 @@ class Judge {
                                     std::to_string(node->address.port), "ACCEPT-LOSS"},
                         .member = name,
                         .loses_writes = !strict.successor_serves,
-                        .loss = strict.successor_serves ? format("{} remains the primary, and no write is lost.", name)
-                                                        : strict_loss(name, node->keys)};
+                        .loss = strict.successor_serves
+                                    ? fmt::format("{} remains the primary, and no write is lost.", name)
+                                    : strict_loss(name, node->keys)};
     offer_recovery();
   }
 
@@ -199,18 +199,19 @@ class Judge {
       if (!member.is_spare && member.node && member.node->health == Health::down) absent.push_back(member.name);
     }
     const std::string kept =
-        format("{} has the newest data that can be reached, with {}.", successor, page::count_words(keys, "key"));
+        fmt::format("{} has the newest data that can be reached, with {}.", successor, page::count_words(keys, "key"));
     if (absent.empty()) return kept + " Acknowledged writes that are missing from its files are lost.";
-    return format(
+    return fmt::format(
         "{} Acknowledged writes that reached only {} are lost, and so are any that {} had not fsynced before a crash.",
         kept, listing(absent), successor);
   }
 
   void offer_recovery() {
     const std::string_view cost = status_.recovery->loses_writes ? ", which may lose writes" : ", which loses no write";
-    status_.next_step = troubled_.empty() ? format("To continue now, run `holdfast recover`{}.", cost)
-                                          : format("Bring back {}. If that is not possible, run `holdfast recover`{}.",
-                                                   listing(troubled_), cost);
+    status_.next_step = troubled_.empty()
+                            ? fmt::format("To continue now, run `holdfast recover`{}.", cost)
+                            : fmt::format("Bring back {}. If that is not possible, run `holdfast recover`{}.",
+                                          listing(troubled_), cost);
   }
 
   void judge_outage() {
@@ -220,7 +221,7 @@ class Judge {
     if (report_.has_unrelated_data) {
       return expect(
           needs_operator, "The group does not start by itself, because it cannot choose between the datasets.",
-          format("Name the node whose data is to be kept with SENTINEL FAILOVER {} TO ip port.", group_.name));
+          fmt::format("Name the node whose data is to be kept with SENTINEL FAILOVER {} TO ip port.", group_.name));
     }
     if (report_.strict.recovers != not_needed) return expect_strict();
     if (!status_.primary) return expect_from_members(report_.is_new ? "start" : "recover");
@@ -239,7 +240,7 @@ class Judge {
       const std::string& obstacle = row->condition->write_obstacle;
       if (obstacle == "unconfirmed" || obstacle == "fenced") return expect_from_members("recover");
       return expect(unknown, "This sentinel cannot tell whether that will end by itself.",
-                    format("If it lasts, check write_obstacle in the INFO of {}, and its server log.", primary()));
+                    fmt::format("If it lasts, check write_obstacle in the INFO of {}, and its server log.", primary()));
     }
     expect_from_members("recover");
     if (row != nullptr && !row->problems.empty()) status_.next_step = row->problems.front().next_step;
@@ -252,19 +253,19 @@ class Judge {
       const std::string reason = !obstacle.empty()        ? obstacle.substr(0, obstacle.find(';'))
                                  : waits_in_strict_mode() ? strict_obstacle()
                                                           : "an election is in progress";
-      return format("The group {}: {}.", report_.is_new ? "has not elected its first primary" : "has no primary",
-                    reason);
+      return fmt::format("The group {}: {}.", report_.is_new ? "has not elected its first primary" : "has no primary",
+                         reason);
     }
     if (group_.service.state == "unknown")
-      return format("{}, so it cannot confirm that {} is still the primary.", reached_sentinels(), primary());
+      return fmt::format("{}, so it cannot confirm that {} is still the primary.", reached_sentinels(), primary());
     if (has_problem(group_.address, {"wrong_password", "no_permission", "tls"}) || is_reached_by_the_others())
-      return format("This sentinel has no access to the primary {}, so it cannot confirm that it accepts writes.",
-                    primary());
+      return fmt::format("This sentinel has no access to the primary {}, so it cannot confirm that it accepts writes.",
+                         primary());
     const std::string& reason = group_.service.reason;
-    std::string text = reason.empty() ? format("The primary {} is being replaced.", primary())
-                                      : format("The primary {} takes no writes: {}.", primary(), reason);
-    if (status_.isolated) return format("{} {}.", text, reached_sentinels());
-    return waits_in_strict_mode() ? format("{} No failover is possible: {}.", text, strict_obstacle()) : text;
+    std::string text = reason.empty() ? fmt::format("The primary {} is being replaced.", primary())
+                                      : fmt::format("The primary {} takes no writes: {}.", primary(), reason);
+    if (status_.isolated) return fmt::format("{} {}.", text, reached_sentinels());
+    return waits_in_strict_mode() ? fmt::format("{} No failover is possible: {}.", text, strict_obstacle()) : text;
   }
 
   // A host that does not reply may be off, or on the other side of a partition. One that refuses connections runs no sentinel.
@@ -297,10 +298,10 @@ class Judge {
     if (awaited.until_unix_ms) {
       const int64_t seconds = std::max<int64_t>(*awaited.until_unix_ms - now_unix_ms_ + 999, 0) / 1000;
       expect(by_itself,
-             format("The group recovers by itself when {} is back with the newest data, or in {} s without it.", holder,
-                    seconds));
+             fmt::format("The group recovers by itself when {} is back with the newest data, or in {} s without it.",
+                         holder, seconds));
     } else {
-      expect(when_members_return, format("The group recovers by itself when {} is back with the data.", holder));
+      expect(when_members_return, fmt::format("The group recovers by itself when {} is back with the data.", holder));
     }
     if (!group_.quorum_reachable) return;
     status_.recovery = {
@@ -337,12 +338,12 @@ class Judge {
     }
     for (const auto& [host, count] : sentinels) {
       if (!is_loopback(host) && group_.ok_sentinels < group_.votes_needed + count)
-        return format("{} runs so many of the sentinels that a failover needs it.", host);
+        return fmt::format("{} runs so many of the sentinels that a failover needs it.", host);
     }
     for (const auto& [host, count] : nodes) {
       const size_t needed = group_.strict ? group_.strict->voters_needed : 1;
       if (!is_loopback(host) && all_nodes < needed + count)
-        return format("{} runs so many of the nodes that a failover needs it.", host);
+        return fmt::format("{} runs so many of the nodes that a failover needs it.", host);
     }
     return "";
   }
