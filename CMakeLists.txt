@@ -1,11 +1,23 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(holdfast VERSION 0.6.0 LANGUAGES CXX)
+
+include(CheckCXXSourceCompiles)
+check_cxx_source_compiles([[
+  #include <version>
+  static_assert(_GLIBCXX_RELEASE >= 16);
+  int main() {}]] HOLDFAST_HAS_GCC_16)
+if(NOT HOLDFAST_HAS_GCC_16)
+  message(FATAL_ERROR "Holdfast needs GCC 16 or later, or Clang 22 with that GCC's standard library. deploy/install-toolchain "
+                      "installs GCC 16. After changing the compiler, delete ${CMAKE_BINARY_DIR}.")
+endif()
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # There are no modules, and scanning for them would turn off unity builds.
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+include(deploy/package/runtime.cmake)
 
 option(HOLDFAST_JEMALLOC "Link jemalloc (off under the sanitizers)" ON)
 option(HOLDFAST_MERGE_DIRECTORIES "Compile many directories as one unit, which shortens a build from scratch" OFF)
@@ -25,14 +37,14 @@ if(CCACHE)
 endif()
 
 add_compile_options(-Wall -Wextra -Wno-missing-field-initializers)
-if(HOLDFAST_WERROR AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")  # Clang warns about the code of GCC 12's standard library.
+if(HOLDFAST_WERROR AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(-Werror)
 endif()
 # A replica on another architecture must compute the same results as its primary. By default, compilers for arm64 make
 # char unsigned, and fuse multiplications with additions, which rounds differently.
 add_compile_options(-fsigned-char -ffp-contract=off)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  add_compile_options(-Wno-psabi -Wno-restrict -fpch-preprocess -Wno-maybe-uninitialized -Wno-stringop-overflow -Wno-stringop-overread -Wno-array-bounds)
+  add_compile_options(-Wno-psabi -fpch-preprocess -Wno-maybe-uninitialized -Wno-stringop-overflow -Wno-stringop-overread -Wno-array-bounds)
   add_compile_options(--param=ggc-min-heapsize=1048576)  # The compiler collects no garbage below 1 GB, which saves 5 %.
 endif()
 

@@ -47,6 +47,8 @@ jobs:
           init-shell: none
           generate-run-shell: false
 
+      - run: deploy/install-toolchain --node
+
       - name: Restore the compiler cache and the peers
         id: cache
         uses: actions/cache/restore@v5

@@ -50,9 +50,7 @@ std::string page_name(const Request& request) {
 
 }  // namespace
 
-// The part that runs on the HTTP thread. Both threads access only the snapshot and the passwords. A mutex is used instead of
-// atomic<shared_ptr>, because the latter's spin lock in GCC 12 is invisible to ThreadSanitizer, and this path is not
-// hot.
+// The part that runs on the HTTP thread. Both threads access only the snapshot and the passwords.
 class Server::Core {
  public:
   explicit Core(ServerOptions options)

@@ -1,8 +1,10 @@
 # An image with the Debian packages, redis-cli and rclone: docker build -f deploy/package/Dockerfile -t holdfast .
 FROM debian:bookworm AS build
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates
 WORKDIR /holdfast
 COPY . .
-RUN deploy/install-packages build && deploy/package/guided
+RUN deploy/install-toolchain && deploy/install-packages build && deploy/package/guided
 
 FROM debian:bookworm-slim
 # A bind mount would save this layer, but podman 4.3 mounts the wrong files when the first stage comes from its cache.

@@ -11,6 +11,7 @@ foreach(binary holdfast-node holdfast-sentinel)
   target_link_options(${binary} PRIVATE LINKER:-z,now)
   install(TARGETS ${binary})
 endforeach()
+install(FILES ${HOLDFAST_LIBSTDCXX} DESTINATION lib/holdfast)
 # Nothing looks into /usr/local/etc. A user who installs to a folder of their own may not write to /etc.
 install(CODE "set(etc /etc)
   if(NOT CMAKE_INSTALL_PREFIX MATCHES \"^/usr(/local)?/?\$\")

@@ -1,4 +1,4 @@
-# libFuzzer targets (preset `fuzz`: clang++-19, address and undefined-behaviour sanitizers; tests/fuzz/run drives them),
+# libFuzzer targets (preset `fuzz`: clang++-22, address and undefined-behaviour sanitizers; tests/fuzz/run drives them),
 # and in every other build a test that replays their corpus and a few thousand changes of it.
 add_library(fuzz_targets OBJECT command_fuzz.cc command_mutator.cc command_examples.cc data_text.cc restore_fuzz.cc
                                 script_fuzz.cc script_mutator.cc bus_fuzz.cc link_fuzz.cc json_fuzz.cc sites_fuzz.cc)

@@ -393,11 +393,9 @@ def sentinel_conf(space, folder):
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root to become another user")
 def test_sentinel_conf_of_another_user(space):
-    binary = space.folder / "a-sentinel"  # where anybody may execute it
-    shutil.copy(space.binary("sentinel"), binary)
     path = sentinel_conf(space, space.folder / "conf")
     nobody = pwd.getpwnam("nobody")
-    argv0 = {"executable": str(binary)}
+    argv0 = {"executable": space.binary("sentinel")}
     process = space.run("unprivileged", ["redis-sentinel", path], user=nobody.pw_uid, group=nobody.pw_gid, extra_groups=[], **argv0)
     assert process.wait_exit() == 1
     assert f"Sentinel config file {path} is not writable: Permission denied" in process.log()

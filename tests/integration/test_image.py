@@ -39,12 +39,14 @@ def built():
     base = pathlib.Path(BASE).resolve()
     with Workspace() as space, Podman(space.folder) as podman:
         podman.network.ip(f"addr add {ADDRESS}/32 dev lo")
-        podman("import", "--change", "ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", base / "base.tar",
+        podman("import", "--change", "ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+               "--change", "ENV CONDA_PKGS_DIRS=/mirror/conda", "--change", "ENV MAMBA_OFFLINE=true", base / "base.tar",
                "docker.io/library/debian:bookworm")
         podman("tag", "docker.io/library/debian:bookworm", "docker.io/library/debian:bookworm-slim")
+        podman("import", base / "micromamba.tar", "docker.io/mambaorg/micromamba:2")
 
         def build(tag, dockerfile, context, *options):
-            podman("build", "--pull-never", "--isolation=chroot", "--volume", f"{base / 'mirror'}:/mirror:ro", "--file", dockerfile,
+            podman("build", "--pull-never", "--isolation=chroot", "--volume", f"{base / 'mirror'}:/mirror", "--file", dockerfile,
                    "--tag", tag, *options, context, seconds=7200)
 
         dockerfile, context = ROOT / "deploy/package/Dockerfile", ROOT

@@ -37,6 +37,7 @@ class System:
           : >/var/lib/dpkg/status
           echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list""")
         self.write("srv/install-packages", SCRIPT.read_text())
+        self.write("srv/install-toolchain", "#!/bin/sh\n")
         self.write("usr/local/bin/sleep", "#!/bin/sh\n")
 
     def write(self, path: str, text: str) -> None:
@@ -105,8 +106,8 @@ def test_without_apt_it_prints_the_dependencies_and_the_build_commands(tmp_path)
     for program in ("bash", "awk", "cat", "dirname", "grep", "sed"):
         (tmp_path / program).symlink_to(shutil.which(program))
     done = subprocess.run([SCRIPT, "build"], env={"PATH": str(tmp_path)}, capture_output=True, text=True, check=False)
-    assert done.returncode == 3 and done.stderr.startswith("This system does not have apt.")
-    assert {"  g++ >= 12", "  libboost-dev >= 1.81", "  libfmt-dev", "  cmake --preset release"} <= set(done.stderr.splitlines())
+    assert done.returncode == 3 and done.stderr.startswith("This system does not have apt.") and "GCC 16, CMake 4.4" in done.stderr
+    assert {"  libboost-dev >= 1.81", "  libfmt-dev", "  cmake --preset release"} <= set(done.stderr.splitlines())
 
 
 @pytest.mark.parametrize("default, present, expected", [("1.74", "1.74", "1.81"), ("1.83", None, "1.83"), ("1.83", "1.88", "1.88")])

@@ -27,6 +27,10 @@ def test_an_installed_group_fails_over():
         machine.run("apt-get install -y ./holdfast_*.deb")
         start_group(machine)
         assert machine.run("redis-cli set tea green") == "OK\n"
+        # This machine may have the compiler's libstdc++, but an ordinary host does not.
+        for unit in ("holdfast-node@6379", "holdfast-sentinel@26379"):
+            loaded = machine.run(f"cat /proc/$(systemctl show -P MainPID {unit})/maps")
+            assert set(re.findall(r"\S*libstdc\S*", loaded)) == {"/usr/lib/holdfast/libstdc++.so.6"}
         wait_for("-p 6380 get tea", "green")
         for port in (26379, 26380, 26381):
             wait_for(f"-p {port} sentinel replicas mymaster", "master-link-status\nok")

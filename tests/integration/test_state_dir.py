@@ -244,8 +244,6 @@ def test_the_config_file_may_be_missing_only_with_state_dir(space, role):
 @pytest.mark.parametrize("role", ["node", "sentinel"])
 def test_only_the_state_directory_has_to_be_writable(space, role):
     user = {"user": 65534, "group": 65534} if os.geteuid() == 0 else {}
-    program = shutil.copy(space.binary(role), space.folder)  # another user may have no access to the build directory
-    space.binary = lambda _: program
     port, conf, volume = free_port(), space.folder / "read-only.conf", space.subfolder("volume")
     conf.write_text(f"port {port}\nstate-dir {volume}/state\n" + ('save ""\n' if role == "node" else ""))
     conf.chmod(0o444)
@@ -258,7 +256,7 @@ def test_only_the_state_directory_has_to_be_writable(space, role):
     volume.chmod(0o777)
     assert inspect(space, role, conf, "--check-config", **user) == (0, "The configuration is valid.\n")
     assert not list(volume.iterdir())
-    server = Server(role, [program, conf], space.folder, port, **user)
+    server = Server(role, [space.binary(role), conf], space.folder, port, **user)
     space.processes.append(server)
     assert call(server.wait_ready(), *(("CONFIG", "REWRITE") if role == "node" else ("SENTINEL", "FLUSHCONFIG")))
     assert list((volume / "state").iterdir())

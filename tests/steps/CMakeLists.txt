@@ -1,5 +1,5 @@
 # The steps of CI and of the release gate, as CTest tests. They span several builds, so this is a project of its own.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(holdfast_steps NONE)
 enable_testing()
 

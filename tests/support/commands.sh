@@ -41,16 +41,10 @@ use_long_cases() {
   export HOLDFAST_0_4_BIN HOLDFAST_LONG=1
 }
 
-# launch <build> <command>...
-# GCC 12's ThreadSanitizer fails to start under the address randomization of newer kernels.
-launch() {
-  if [[ $1 == tsan ]] && setarch -R true 2>/dev/null; then setarch -R "${@:2}"; else "${@:2}"; fi
-}
-
 # gtest <build> <labels>: runs the test binaries that have one of these labels, such as 'unit|simulator', in tests/CMakeLists.txt.
 # Some of them mostly wait, so one more runs than there are cores.
 gtest() {
-  launch "$1" ctest --test-dir "build/$1" -L "^($2)\$" -j "${JOBS:-$(($(nproc) + 1))}" --no-tests=error --output-on-failure \
+  ctest --test-dir "build/$1" -L "^($2)\$" -j "${JOBS:-$(($(nproc) + 1))}" --no-tests=error --output-on-failure \
     --output-junit "$LOGS/${STEP:-unit}.xml"
 }
 
@@ -59,7 +53,7 @@ gtest() {
 pytest() {
   local limit=()
   [[ -z ${PYTEST_LIMIT:-} ]] || limit=(timeout --foreground --signal INT --kill-after 60 "$PYTEST_LIMIT")
-  HOLDFAST_BIN=$PWD/build/$1/bin launch "$1" "${limit[@]}" "$PYTHON" -m pytest -c tests/pytest.ini --rootdir tests \
+  HOLDFAST_BIN=$PWD/build/$1/bin "${limit[@]}" "$PYTHON" -m pytest -c tests/pytest.ini --rootdir tests \
     --junitxml "$LOGS/${STEP:-integration}.xml" -o faulthandler_timeout=600 "${@:2}"
 }
 

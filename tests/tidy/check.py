@@ -10,7 +10,7 @@
   docs        each path that README.md and docs/ name exists, and each heading that they link to
   skips       tests/yardstick/README.md shows the skips of the public suite that tests/yardstick/skips.txt lists
   words       no unfinished-work marks, no paths of somebody's machine
-  format      all C++ is as clang-format-19 writes it (`clang-format-19 -i FILE` fixes a file)
+  format      all C++ is as clang-format-22 writes it (`clang-format-22 -i FILE` fixes a file)
   types       mypy finds nothing in the Python outside tests/, and new files there have annotations
   sizes       files over 500 lines are listed, as a warning
 
@@ -262,7 +262,7 @@ def check_format():
     files = [str(path) for path in tracked_files() if path.suffix in (".h", ".cc")]
 
     def breaches(batch):
-        command = ["clang-format-19", "--dry-run", *batch]
+        command = ["clang-format-22", "--dry-run", *batch]
         done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
         return [line.replace(f"{ROOT}/", "") for line in done.stderr.splitlines() if ": warning:" in line]
 

@@ -13,8 +13,8 @@ import shlex
 import subprocess
 import tempfile
 
-PROGRAM = "clang-tidy-19"  # Older versions cannot parse std::expected.
-COMPILER = "clang++-19"  # The package of clang-tidy depends on it.
+PROGRAM = "clang-tidy-22"  # Older versions cannot parse GCC 16's standard library.
+COMPILER = "clang++-22"  # The package of clang-tidy depends on it.
 BUILD = "build/tidy"  # This is only configured, never built.
 FILES_PER_UNIT = 40
 # Together these make a translation unit about five times faster. The first leaves out templates that nothing instantiates,
@@ -23,10 +23,11 @@ FOR_SPEED = ["-fdelayed-template-parsing", "-Xclang", "-analyzer-config", "-Xcla
 
 
 def compiler_flags(root: pathlib.Path) -> list[str]:
-    """Returns the language standard, and every definition and include path that the dev build uses."""
+    """Returns the language standard, GCC's standard library, and every definition and include path that the dev build uses."""
     build = root / BUILD
     subprocess.run(["cmake", "--preset", "dev", "-B", build], cwd=root, stdout=subprocess.DEVNULL, check=True)
-    flags = set()
+    libgcc = subprocess.check_output(["g++", "-print-libgcc-file-name"], text=True)
+    flags = {f"--gcc-install-dir={pathlib.Path(libgcc).parent}"}
     for entry in json.loads((build / "compile_commands.json").read_text()):
         words = shlex.split(entry["command"].replace("-isystem ", "-isystem"))
         flags |= {word for word in words if word.startswith(("-D", "-I", "-isystem", "-std="))}

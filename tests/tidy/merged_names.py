@@ -13,7 +13,7 @@ from collections.abc import Iterator
 
 import clang_tidy
 
-PROGRAM = "clang-query-19"  # The package of clang-tidy depends on it.
+PROGRAM = "clang-query-22"  # The package of clang-tidy depends on it.
 LOCAL = 'namedDecl(isInAnonymousNamespace()).bind("local")'
 QUERIES = [
     "set traversal IgnoreUnlessSpelledInSource",

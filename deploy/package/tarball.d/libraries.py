@@ -1,9 +1,7 @@
 """Copies programs with their shared libraries, and makes them find those libraries relative to their own location."""
 
-import collections
 import re
 import shutil
-import tempfile
 from pathlib import Path
 
 from portability import SYSTEM_LIBRARY, needed_libraries
@@ -17,7 +15,8 @@ def add_program(program: Path, tree: Path, unused: tuple[str, ...] = ()) -> set[
     for name in set(unused) & set(needed_libraries(copy)):
         run("patchelf", "--remove-needed", name, copy)
     originals = set()
-    for name, path in re.findall(r"(\S+) => (not found|\S+)", run("ldd", copy)):
+    loaded = run("env", f"LD_LIBRARY_PATH={program.parent.parent}/lib/holdfast", "ldd", copy)
+    for name, path in re.findall(r"(\S+) => (not found|/.*(?= \(0x))", loaded):
         if path == "not found":
             raise PackError(f"{program.name} needs {name}, which is not installed. The programs must be built on Debian 12.")
         if not SYSTEM_LIBRARY.fullmatch(name):
@@ -31,10 +30,7 @@ def _add_library(original: Path, copy: Path) -> None:
     if copy.exists():
         return
     copy.parent.mkdir(exist_ok=True)
-    if copy.name == "libstdc++.so.6":
-        _relink_libstdcxx(original, copy)
-    else:
-        shutil.copyfile(original, copy)
+    shutil.copyfile(original, copy)
     if needed_libraries(copy):
         _set_search_path(copy, "$ORIGIN")
 
@@ -42,18 +38,3 @@ def _add_library(original: Path, copy: Path) -> None:
 def _set_search_path(file: Path, path: str) -> None:
     # Unlike DT_RUNPATH, DT_RPATH takes precedence over an LD_LIBRARY_PATH that the user has set for other software.
     run("patchelf", "--force-rpath", "--set-rpath", path, file)
-
-
-def _relink_libstdcxx(original: Path, copy: Path) -> None:
-    """Links a libstdc++ for glibc 2.34 from Debian's static library, with the symbol versions of the original.
-
-    RHEL 9's own libstdc++ is too old for the programs, while Debian's needs glibc 2.36 for one function, arc4random()."""
-    symbols = collections.defaultdict(list)
-    for name, version in re.findall(r"(\S+)@@(\S+)", run("nm", "-D", "--defined-only", original)):
-        symbols[version].append(name)
-    with tempfile.NamedTemporaryFile("w") as script:
-        script.writelines(f"{version} {{ global: {'; '.join(names)}; local: *; }};\n" for version, names in symbols.items())
-        script.flush()
-        run("gcc", "-O2", "-s", "-fPIC", "-shared", "-shared-libgcc", "-o", copy, Path(__file__).with_name("arc4random.c"),
-            f"-Wl,-z,defs,-soname,{copy.name},--version-script,{script.name}",
-            "-Wl,--whole-archive", "-l:libstdc++.a", "-Wl,--no-whole-archive", "-lm")

@@ -1,4 +1,4 @@
-"""Collects the licences of the Debian packages whose files the tarball contains."""
+"""Collects the licences of libstdc++ and of the Debian packages whose files the tarball contains."""
 
 import re
 import shutil
@@ -13,8 +13,8 @@ This tarball contains code from the Debian 12 packages below. PACKAGE.txt has th
 Where it refers to /usr/share/common-licenses, the full text is in common-licenses/ here.
 On Debian, `apt-get source SOURCE=VERSION` downloads a package's source code.
 
-The lists of libraries and search paths in the binaries were changed with patchelf. libstdc++ was linked from Debian's
-libstdc++.a and the file arc4random.c in this directory.
+The lists of libraries and search paths in the binaries were changed with patchelf. libstdc++ comes from the compiler
+instead of a package; see libstdc++.txt.
 
 PACKAGE SOURCE=VERSION
 """
@@ -33,7 +33,7 @@ def add_licenses(originals: Iterable[Path], directory: Path) -> None:
     """Writes the licences that cover these files of the system to the directory, along with an index."""
     (directory / "common-licenses").mkdir(parents=True)
     index = INTRODUCTION
-    for package in sorted({_package_of(file) for file in originals}):
+    for package in sorted({_package_of(file) for file in originals if file.name != "libstdc++.so.6"}):
         name = package.partition(":")[0]
         notice = Path("/usr/share/doc", name, "copyright")
         if not notice.exists():
@@ -42,5 +42,7 @@ def add_licenses(originals: Iterable[Path], directory: Path) -> None:
         for text in re.findall(r"common-licenses/([\w.-]*\w)", notice.read_text(errors="replace")):
             shutil.copyfile(COMMON_LICENSES / text, directory / "common-licenses" / text)
         index += run("dpkg-query", "--show", "--showformat=${Package} ${source:Package}=${source:Version}\n", package)
-    shutil.copy(Path(__file__).with_name("arc4random.c"), directory)
+    paragraphs = (Path(__file__).parents[1] / "copyright").read_text().split("\n\n")
+    (directory / "libstdc++.txt").write_text(next(text for text in paragraphs if "libstdc++" in text).partition("\n")[2])
+    shutil.copyfile(COMMON_LICENSES / "GPL-3", directory / "common-licenses/GPL-3")
     (directory / "README.txt").write_text(index)

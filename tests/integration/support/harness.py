@@ -138,8 +138,11 @@ def public_copy(program: str) -> str:
     """Returns a copy of a program that any user can run. The checkout may be in a private home directory."""
     directory = tempfile.mkdtemp(prefix="holdfast-programs-")
     atexit.register(shutil.rmtree, directory, ignore_errors=True)
-    copy = shutil.copy(program, directory)
-    for path in (directory, copy):
+    os.mkdir(f"{directory}/bin")
+    copy = shutil.copy(program, f"{directory}/bin")
+    if (libraries := pathlib.Path(program).parent.parent / "lib/holdfast").is_dir():
+        shutil.copytree(libraries, f"{directory}/lib/holdfast")
+    for path in (directory, *pathlib.Path(directory).rglob("*")):
         os.chmod(path, 0o755)
     return copy
 

@@ -11,7 +11,7 @@ from machines import Machine
 def install_build(machine):
     """What the package brings, without the time that it takes to make one."""
     subprocess.run(["cmake", "--install", BIN.parent, "--prefix", "/usr", "--strip"], check=True, stdout=subprocess.DEVNULL,
-                   env={"DESTDIR": str(machine.root), "PATH": "/usr/bin:/bin"})
+                   env={"DESTDIR": str(machine.root), "PATH": "/usr/local/bin:/usr/bin:/bin"})
     (machine.root / "run/postinst").write_bytes((ROOT / "deploy/package/holdfast/postinst").read_bytes())
     machine.run("sh /run/postinst configure")
 

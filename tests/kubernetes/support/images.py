@@ -29,7 +29,8 @@ def image_of(name, programs, entry_point=()):
             program = pathlib.Path("/bin/sh")
             files[str(program)] = program.read_bytes()
         for library in re.findall(r"(/\S+) \(0x", subprocess.check_output(["ldd", program], text=True)):
-            files[library] = pathlib.Path(library).read_bytes()
+            # Our programs find their own libraries relative to their location.
+            files[re.sub(r".*/\.\./lib/holdfast/", "/usr/lib/holdfast/", library)] = pathlib.Path(library).read_bytes()
     layer = _archive(files)
     config = {
         "os": "linux",
