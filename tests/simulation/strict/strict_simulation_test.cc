@@ -73,6 +73,14 @@ TEST(StrictSimulation, AVoterIdIsSavedOnceTheDiskHasRoom) {
   run_seeds({863607390, 1}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
 }
 
+TEST(StrictSimulation, AnOperatorRecoversFromAPowerFailureDuringFullSyncs) {
+  run_seeds({1493031220, 1}, [](uint64_t seed, bool traced) {
+    auto outcome = StrictWorld(seed, traced).run();
+    EXPECT_EQ(outcome.accepted_losses, 1);
+    return outcome;
+  });
+}
+
 TEST(StrictSimulation, OneSeedIsOneHistory) {
   expect_deterministic({1, 3}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
 }

@@ -201,6 +201,7 @@ void StrictWorld::restart(HoldfastNode& node, HoldfastNode::Crash how, bool sile
   note("{} {}{}", name_of(node), how == HoldfastNode::Crash::power ? "loses power" : "is killed",
        silently ? ", silently" : "");
   last_voter_ids_[node.host] = node.copy();
+  crashed_ids_.insert(node.copy());
   node.crash(how, silently);
   node.restart_after(events(), down_for, [this, &node] { start(node); });
 }

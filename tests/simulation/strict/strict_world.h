@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -134,6 +135,7 @@ class StrictWorld final : public NodeWorld {
   std::map<size_t, Versions> versions_;                              // of each primary's records, after its last turn
   std::map<size_t, HoldfastNode::Disk> own_disks_;                   // of the nodes whose address a stranger has
   std::map<size_t, RunId> last_voter_ids_;                           // of the nodes that are down
+  std::set<RunId> crashed_ids_;
   bool has_lost_keepers_ = false, has_lost_voter_ = false;
   Instant acknowledged_at_;
   Instant unchanged_until_;  // the clients' writes change nothing until then

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
+#include "common/quorum/majority.h"
 #include "sentinel/core/rules/keeper_id.h"
 #include "tests/simulation/strict/strict_world.h"
 
@@ -244,7 +246,18 @@ bool StrictWorld::accept_loss() {
                        std::ranges::any_of(newest->published.voters, is_replaced);
     has_lost_keepers_ |= std::ranges::any_of(newest->published.keepers, is_unsaved);
   }
-  if (failed() || !has_lost_keepers_ || !has_lost_voter_ || outcome_.accepted_losses > 0) return false;
+  // No node stands in for a voter that gave up its ID without a crash. The others then need a majority with comparable data,
+  // which a power failure during their full syncs can take away.
+  const auto has_too_few_files = [&](const GroupRecord& record) {
+    const auto gave_up = [&](const RunId& voter) { return is_replaced(voter) && !crashed_ids_.contains(voter); };
+    const size_t comparable =
+        std::ranges::count_if(nodes_, [](const auto& node) { return node->position().epoch > 0; });
+    return !crashed_ids_.empty() && std::ranges::any_of(record.voters, gave_up) &&
+           comparable < fences_needed(record.voters.size());
+  };
+  const bool needs_operator =
+      (has_lost_keepers_ && has_lost_voter_) || std::ranges::any_of(records_ | std::views::values, has_too_few_files);
+  if (failed() || !needs_operator || outcome_.accepted_losses > 0) return false;
   const auto rank = [](const HoldfastNode& node) { return std::pair(node.position(), node.list() != nullptr); };
   const HoldfastNode* best = nullptr;
   for (const auto& node : nodes_) {
