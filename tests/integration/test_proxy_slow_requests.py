@@ -252,7 +252,8 @@ def test_a_clients_handshake_does_not_keep_it_from_killing_a_script(site: Site, 
     wait_busy(site)
     assert site.direct("SELECT 3").startswith("BUSY")
     with PlainClient(site.proxy.port) as operator:
-        for command in (f"AUTH app {PASSWORD}", "HELLO 2", "CLIENT SETINFO LIB-NAME x", "CLIENT SETNAME x", "SELECT 3", "COMMAND DOCS get", kill):
+        for command in (f"AUTH app {PASSWORD}", "HELLO 2", "CLIENT SETINFO LIB-NAME x", "CLIENT SETNAME x", "CLIENT CAPA redirect",
+                        "CLIENT MAINT_NOTIFICATIONS ON", "SELECT 3", "COMMAND DOCS get", kill):
             assert not isinstance(operator(command), PlainClient.ReplyError), command
     assert "killed" in guilty.read()
 
