@@ -142,7 +142,8 @@ def test_the_build_shows_its_progress_and_fits_into_memory(tmp_path):
     shutil.copytree(harness.ROOT / "deploy/demo.d", tmp_path / "deploy/demo.d")
     shutil.copy(harness.ROOT / "CMakePresets.json", tmp_path)
     (tmp_path / "CMakeLists.txt").write_text(
-        "project(empty NONE)\nadd_custom_target(holdfast-node true)\nadd_custom_target(holdfast-sentinel true)\n")
+        "cmake_minimum_required(VERSION 4.4)\nproject(empty NONE)\n"
+        "add_custom_target(holdfast-node true)\nadd_custom_target(holdfast-sentinel true)\n")
     script(tmp_path / "nproc", "echo 10000")
     command = [tmp_path / "deploy/demo.d/build", "dev", "holdfast-node", "holdfast-sentinel"]
     text = subprocess.check_output(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"}, text=True)

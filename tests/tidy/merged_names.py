@@ -18,7 +18,7 @@ LOCAL = 'namedDecl(isInAnonymousNamespace()).bind("local")'
 QUERIES = [
     "set traversal IgnoreUnlessSpelledInSource",
     f"match declRefExpr(to({LOCAL}))",
-    f"match elaboratedTypeLoc(loc(qualType(hasDeclaration({LOCAL}))))",
+    f"match typeLoc(loc(qualType(hasDeclaration({LOCAL}))))",
 ]
 
 

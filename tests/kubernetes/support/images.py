@@ -20,6 +20,13 @@ def _archive(files):
     return buffer.getvalue()
 
 
+def _place_of(library: str) -> str:
+    """Returns where a program in /usr/bin finds this library. The image has no ld.so.cache that could name other directories."""
+    if library.startswith(("/lib", "/usr/lib")):
+        return library
+    return "/usr/lib/" + ("holdfast/" if "/lib/holdfast/" in library else "") + pathlib.Path(library).name
+
+
 def image_of(name, programs, entry_point=()):
     """Returns what `docker save` would write for an image with these programs in /usr/bin."""
     files = {"/etc/nsswitch.conf": b"hosts: files dns\n"}
@@ -29,8 +36,7 @@ def image_of(name, programs, entry_point=()):
             program = pathlib.Path("/bin/sh")
             files[str(program)] = program.read_bytes()
         for library in re.findall(r"(/\S+) \(0x", subprocess.check_output(["ldd", program], text=True)):
-            # Our programs find their own libraries relative to their location.
-            files[re.sub(r".*/\.\./lib/holdfast/", "/usr/lib/holdfast/", library)] = pathlib.Path(library).read_bytes()
+            files[_place_of(library)] = pathlib.Path(library).read_bytes()
     layer = _archive(files)
     config = {
         "os": "linux",
