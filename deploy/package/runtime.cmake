@@ -7,7 +7,8 @@ set(CMAKE_INSTALL_RPATH_USE_LINK_PATH ON)  # This adds the directories of librar
 
 set(HOLDFAST_LIBSTDCXX ${CMAKE_BINARY_DIR}/lib/holdfast/libstdc++.so.6)
 block()
-  find_file(original libstdc++.so.6 PATHS ${CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES} NO_DEFAULT_PATH NO_CMAKE_FIND_ROOT_PATH NO_CACHE REQUIRED)
+  # This is the name that the linker uses. A search for libstdc++.so.6 could find the system's library first.
+  find_file(original libstdc++.so PATHS ${CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES} NO_DEFAULT_PATH NO_CMAKE_FIND_ROOT_PATH NO_CACHE REQUIRED)
   set(stripped ${CMAKE_BINARY_DIR}/lib/stripped)
   file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/lib/holdfast)
   execute_process(COMMAND ${CMAKE_STRIP} --strip-unneeded --remove-section=.comment -o ${stripped} ${original} COMMAND_ERROR_IS_FATAL ANY)
