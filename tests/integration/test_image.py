@@ -10,6 +10,7 @@ import json
 import os
 import pathlib
 import shutil
+import socket
 import subprocess
 
 import pytest
@@ -117,8 +118,9 @@ def test_any_user_keeps_data_on_a_volume_under_restrictions(podman, user, argume
         poll(lambda: probe(podman, "/readyz"), 20, "the probe succeeds")
         assert ask(podman, "INFO")["process_id"] == 1 and ask(podman, "INFO")["aof_enabled"] == 1
         assert podman("exec", name, "redis-cli", "set", "key", "value") == "OK"
-        with pytest.raises(redis.RedisError, match="protected mode"):
-            ask(podman, "PING", address=ADDRESS)
+        # The refusal comes unasked, and redis-py reports a broken connection instead if it arrives before the first command.
+        with podman.network, socket.create_connection((ADDRESS, 6379), 20 * SLOW) as refused, refused.makefile() as reply:
+            assert "protected mode" in reply.readline()
     with node(podman, *restricted):
         assert ask(podman, "GET", "key") == "value"
 

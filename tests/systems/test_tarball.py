@@ -107,7 +107,8 @@ def test_tls_scripts_and_backups_need_only_the_bundled_libraries(root):
         cat /proc/$!/maps""".replace(str(root), ""))
     assert "raised green" in text  # A Lua error unwinds the stack with the system's libgcc.
     libraries = re.findall(r"  (/.*)/(lib[^/.]*)[^/\n]*\.so[.\d]*$", text, re.M)
-    assert {name for directory, name in libraries if directory != f"{UNPACKED}/lib"} == {"libc", "libm", "libgcc_s"}
+    # libdl is an empty part of glibc, which a libstdc++ that was built for an older glibc still loads.
+    assert {name for directory, name in libraries if directory != f"{UNPACKED}/lib"} - {"libdl"} == {"libc", "libm", "libgcc_s"}
 
 
 def test_the_demo_compares_with_an_installed_server(tree, tmp_path):
