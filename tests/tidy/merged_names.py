@@ -18,7 +18,8 @@ LOCAL = 'namedDecl(isInAnonymousNamespace()).bind("local")'
 QUERIES = [
     "set traversal IgnoreUnlessSpelledInSource",
     f"match declRefExpr(to({LOCAL}))",
-    f"match typeLoc(loc(qualType(hasDeclaration({LOCAL}))))",
+    # A template's parameter also has the declaration of its argument, but does not name it.
+    f"match typeLoc(unless(isExpansionInSystemHeader()), loc(qualType(unless(substTemplateTypeParmType()), hasDeclaration({LOCAL}))))",
 ]
 
 
