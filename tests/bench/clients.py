@@ -4,7 +4,6 @@ import contextlib
 import csv
 import itertools
 import json
-import os
 import signal
 import subprocess
 import time
@@ -73,9 +72,7 @@ def pinging(server, interval_us=500, others=()):
     )  # fmt: skip
     figures = {}
     try:
-        # It starts its threads once it is connected and handles SIGTERM.
-        while process.poll() is None and len(os.listdir(f"/proc/{process.pid}/task")) == 1:
-            time.sleep(0.005)
+        process.stdout.readline()  # It prints "ready" once it is connected and handles SIGTERM.
         yield figures
         process.send_signal(signal.SIGTERM)
         output, errors = process.communicate(timeout=150)

@@ -1,5 +1,5 @@
 // bench_stall: pings a server at 127.0.0.1 every half millisecond until SIGTERM and prints the longest stalls as one
-// JSON object. While a reply is late no further ping is sent.
+// JSON object, after a line "ready" when it starts. While a reply is late no further ping is sent.
 //
 // The arrival of a reply is the kernel's own time stamp of its packet, which on loopback is the instant at which the
 // server sent it: that this client is not scheduled at once, on a core that it shares with the load, counts for nobody.
@@ -190,6 +190,8 @@ Result<Figures> run(uint16_t port, uint64_t interval, const Server& server) {
   setsockopt(*fd, SOL_SOCKET, SO_RCVTIMEO, &late, sizeof late);
   Figures figures{.begun = realtime_nanos()};
   const Standstill standstill;
+  std::puts("ready");
+  std::fflush(stdout);
   uint64_t next = monotonic_nanos();
   while (stopped == 0) {
     if (auto pinged = ping_once(*fd, server, figures); !pinged) return std::unexpected(pinged.error());
