@@ -8,9 +8,11 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <cmath>
 #include <filesystem>
 #include <fstream>
+#include <thread>
 #include <utility>
 
 #include "common/tls/channel.h"
@@ -290,6 +292,9 @@ void LoadRun::end_measuring() {
   const auto seconds = [](uint64_t later, uint64_t earlier) {
     return static_cast<double>(later - std::min(earlier, later)) / static_cast<double>(kSecond);
   };
+  // The CPU clock of a running process advances only at the kernel's tick, so a run that is shorter than that could show no time.
+  constexpr uint64_t kLongestTick = kSecond / 100;
+  if (now_ - measuring_since_ < kLongestTick) std::this_thread::sleep_for(std::chrono::nanoseconds(kLongestTick));
   figures_.server_cpu_seconds = seconds(cpu_nanos_of(options_.server), server_cpu_);
   figures_.load_cpu_seconds = seconds(cpu_nanos_of(getpid()), load_cpu_);
   for (size_t i = 0; i < options_.watched.size(); ++i) {
