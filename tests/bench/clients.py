@@ -6,7 +6,6 @@ import itertools
 import json
 import signal
 import subprocess
-import time
 
 import machine
 from servers import BIN, Failure
