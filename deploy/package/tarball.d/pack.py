@@ -25,10 +25,12 @@ PYTHON_MODULES = [Path("/usr/lib/python3/dist-packages", name) for name in ("red
 
 def add_programs(binaries: Path, tree: Path) -> set[Path]:
     """Fills bin/ and lib/, and returns the files that were taken from the system."""
-    # Debian links redis-cli with the libraries of redis-server. libsystemd would bring five more with it.
-    originals = {REDIS_CLI} | add_program(REDIS_CLI, tree, unused=("libsystemd.so.0", "libatomic.so.1"))
+    # Our programs come first, so that lib/ gets their libstdc++ instead of the system's older one, which redis-cli loads.
+    originals = {REDIS_CLI}
     for name in PROGRAMS:
         originals |= add_program(binaries / name, tree)
+    # Debian links redis-cli with the libraries of redis-server. libsystemd would bring five more with it.
+    originals |= add_program(REDIS_CLI, tree, unused=("libsystemd.so.0", "libatomic.so.1"))
     for name in ("holdfast", "holdfast-proxy"):
         (tree / "bin" / name).symlink_to("holdfast-sentinel")
     # The backup script must find redis-cli and holdfast-node even if bin/ is not on the PATH.
