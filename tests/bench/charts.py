@@ -20,7 +20,7 @@ STYLE = {
     "font.sans-serif": ["Helvetica", "Arial", "DejaVu Sans"],
 }  # fmt: skip
 # In points.
-WIDTH, LABELS, GAP, HEADING, BAR, VALUE = 630, 112, 10, 36, 15, 52
+WIDTH, LABELS, GAP, HEADING, BAR, VALUE = 630, 124, 10, 36, 15, 52
 
 
 @dataclasses.dataclass(frozen=True)

@@ -12,7 +12,8 @@ import pathlib
 from aof_works import NO_REWRITE
 from bench import Bench
 from clients import load, load_anew
-from failover import PLAIN, PROXIED
+from failover import PLAIN, RECOMMENDED, start_group
+from recommended import RecommendedGroup
 from replicated import ReplicatedGroup
 from replication_costs import DOWN_AFTER_MS
 from servers import Failure, Server
@@ -50,7 +51,7 @@ class Deployment:
     proxy: Server | None
 
     def work(self, traffic: Traffic) -> str:
-        return traffic.title + (PROXIED if self.proxy else PLAIN)
+        return traffic.title + (RECOMMENDED if self.proxy else PLAIN)
 
     def finish_writing(self) -> None:
         """Keeps this turn's replication and disk writes out of the next turn, which is another deployment's."""
@@ -65,16 +66,16 @@ def start(bench: Bench, stack: contextlib.ExitStack) -> list[Deployment]:
     """The groups start together, because that is mostly waiting."""
     groups, deployments = [], []
     for make in bench.in_turn(floor=False):
-        for strict in (False, True) if make.is_holdfast else (False,):
+        for mode in (PLAIN, RECOMMENDED) if make.is_holdfast else (PLAIN,):
             with bench.attempt("starting a group", make):
-                group = ReplicatedGroup(stack, make, 2, strict, **OPTIONS)
+                group = start_group(bench, stack, make, mode, **OPTIONS)
                 group.start_sentinels(DOWN_AFTER_MS)
                 groups.append(group)
     for group in groups:
         with bench.attempt("filling a group", group.make):
             group.wait_until_settled()
             load(group.primary, "SET key:{seq} {value}", requests=min(KEYS, bench.keys()), pipeline=32)
-            deployment = Deployment(group, group.start_proxy() if group.strict else None)
+            deployment = Deployment(group, group.start_archiver_and_proxy() if isinstance(group, RecommendedGroup) else None)
             deployment.finish_writing()
             deployments.append(deployment)
     return deployments
@@ -84,7 +85,7 @@ def measure(bench: Bench, deployment: Deployment, traffic: Traffic, piece: int) 
     group, proxy, work = deployment.group, deployment.proxy, deployment.work(traffic)
     front, shape = proxy or group.primary, {"connections": traffic.connections, "pipeline": traffic.pipeline}
     figures = load_anew(
-        front, traffic.command, others=[server for server in (*group.nodes, *group.sentinels) if server is not front],
+        front, traffic.command, others=[server for server in group.servers() if server is not front],
         watch=group.primary.pid, keys=min(KEYS, bench.keys()), random_rate=traffic.rate, **shape,
         **bench.length(TURN_SECONDS / bench.split, **shape),
     )  # fmt: skip

@@ -10,11 +10,13 @@ import random
 import select
 import time
 from collections.abc import Callable
+from typing import Any
 
 import machine
 from bench import Bench
+from recommended import RecommendedGroup
 from replicated import NAME, ReplicatedGroup
-from servers import OTHER, Connection, Failure, ReplyError, Server
+from servers import OTHER, Connection, Failure, Make, ReplyError, Server
 from sick_disk import SYNCS
 
 DOWN_AFTER_MS = 1000
@@ -22,14 +24,26 @@ PATIENCE = 60
 KILLED, SILENT = "Primary killed", "Primary silent"
 SCRIPT_SECONDS = 3
 HUNG_DISK, SLOW_SCRIPT = "Disk hung", f"Script of {SCRIPT_SECONDS} s"
-SCRIPT = "local function now() local t = redis.call('time') return t[1] + t[2] / 1e6 end local t = now() while now() < t + ARGV[1] do end"
+# The peers' TIME does not advance in a script until it has run for 5 s. Redis 7.0 has no os.clock(), but there TIME does advance.
+SCRIPT = """
+local found, now = pcall(function() return os.clock end)
+if not found then now = function() local time = redis.call('time') return time[1] + time[2] / 1e6 end end
+local start = now()
+while now() < start + ARGV[1] do end
+"""
 # What follows the fault in the name of a work.
-MODES = PLAIN, STRICT, PROXIED = "", ", strict", ", strict, proxy"
+MODES = PLAIN, STRICT, RECOMMENDED = "", ", strict", ", recommended"
 
 
 def failover(bench: Bench) -> None:
     measure_faults(bench, KILLED, SILENT)
     measure_faults(bench, HUNG_DISK, SLOW_SCRIPT)
+
+
+def start_group(bench: Bench, stack: contextlib.ExitStack, make: Make, mode: str, **options: Any) -> ReplicatedGroup:
+    if mode == RECOMMENDED:
+        return RecommendedGroup(stack, make, bench.makes, **options)
+    return ReplicatedGroup(stack, make, 2, mode == STRICT, **options)
 
 
 def measure_faults(bench: Bench, *faults: str) -> None:
@@ -39,8 +53,8 @@ def measure_faults(bench: Bench, *faults: str) -> None:
             for mode in MODES if make.is_holdfast else (PLAIN,):
                 with bench.attempt(fault + mode, make):
                     ends = stack.enter_context(contextlib.ExitStack())
-                    group = ReplicatedGroup(ends, make, 2, mode != PLAIN, machine.BOTH_CORES, machine.BOTH_CORES, fault == HUNG_DISK)
-                    started.append((fault, mode, group))
+                    place = {"cores": machine.BOTH_CORES, "other_cores": machine.BOTH_CORES, "durable": fault == HUNG_DISK}
+                    started.append((fault, mode, start_group(bench, ends, make, mode, **place)))
         watched = []
         for fault, mode, group in started:
             with bench.attempt(fault + mode, group.make):
@@ -50,7 +64,7 @@ def measure_faults(bench: Bench, *faults: str) -> None:
         for fault, mode, group in watched:
             with bench.attempt(fault + mode, group.make):
                 group.wait_until_settled()
-                ready.append((fault, mode, group, group.start_proxy() if mode == PROXIED else None))
+                ready.append((fault, mode, group, group.start_archiver_and_proxy() if isinstance(group, RecommendedGroup) else None))
         # A smoke run measures nothing, so its faults may overlap.
         with concurrent.futures.ThreadPoolExecutor(bench.size(1, 1, 10)) as pool:
             list(pool.map(lambda case: measure(bench, *case), ready))

@@ -9,7 +9,7 @@ import json_bloom
 import site_costs
 from aof_works import EVERYSEC, READS, WRITES, WRITES_BENCHMARK, WRITES_DISTANT, WRITES_JOURNALED, WRITES_SHARED
 from caching import MANY, ONE
-from failover import PROXIED
+from failover import RECOMMENDED
 from figures import Figures
 from headlines import synchronous_share
 from memory_kinds import KINDS, LISTS, SORTED_SETS, STRINGS
@@ -30,8 +30,8 @@ TYPES = {"ZRANK in 1M, pipeline 32": 0.35} | {
 }
 # The primary's CPU time in a deployment, of the faster peer's, at most: by traffic, and by what follows it in the work's name.
 DEPLOYED = {
-    deployed.SETS.name: {"": 0.75, PROXIED: 0.3}, deployed.GETS.name: {"": 0.8, PROXIED: 0.2},
-    deployed.PIPELINED.name: {"": 0.4, PROXIED: 0.55},
+    deployed.SETS.name: {"": 0.75, RECOMMENDED: 0.3}, deployed.GETS.name: {"": 0.8, RECOMMENDED: 0.2},
+    deployed.PIPELINED.name: {"": 0.4, RECOMMENDED: 0.55},
 }  # fmt: skip
 # The same for the proxy's CPU time when the clients saturate it.
 PROXY = {deployed.SETS: 0.5, deployed.GETS: 0.7, deployed.PIPELINED: 0.22}
@@ -105,7 +105,7 @@ def deployment(figures: Figures, names: dict[str, str]) -> Iterator[Judged]:
             yield from of_better_peer(figures, names, traffic.title + mode, "cpu_us", "the primary's CPU", bound, against_work=traffic.title)
     for traffic, bound in PROXY.items():
         against = {"against_work": traffic.title, "against_metric": "cpu_us"}
-        yield from of_better_peer(figures, names, traffic.title + PROXIED, "proxy_us", "the proxy's CPU", bound, **against)
+        yield from of_better_peer(figures, names, traffic.title + RECOMMENDED, "proxy_us", "the proxy's CPU", bound, **against)
 
 
 def beside_current_peers(figures: Figures, names: dict[str, str]) -> Iterator[Judged]:

@@ -41,8 +41,8 @@ README_ROWS = [
     ("Primary's CPU time per SET, with 2 replicas and an AOF", deployed.GROUP, deployed.SETS.title, "cpu_us"),
     ("The same with pipelines of 16", deployed.GROUP, deployed.PIPELINED.title, "cpu_us"),
     ("Latency of a single client's SET", deployed.GROUP, deployed.ALONE.title, "p50_us"),
-    ("Time without writes after `kill -9`, including a timeout of 1 s", "failover", failover.KILLED, "outage_ms"),
-    ("The same when the primary falls silent", "failover", failover.SILENT, "outage_ms"),
+    ("Time without writes after `kill -9`", "failover", failover.KILLED, "outage_ms"),
+    ("The same if the primary falls silent, with a timeout of 1 s", "failover", failover.SILENT, "outage_ms"),
     ("Bytes per key, 16-byte name and value", "memory", memory_kinds.STRINGS.title, "bytes_per_key"),
     (f"Extra memory for BGSAVE of {persistence.SNAPSHOT_KEYS // 10**6} million keys under writes", "snapshot", persistence.BGSAVE, "extra_mb"),
 ]
@@ -220,7 +220,7 @@ def deployment_details(results: Results, names: dict[str, str]) -> Iterator[str]
     )
     if not figures.samples:
         return
-    columns = [(OURS, failover.PROXIED), (OURS, failover.PLAIN), *((peer, failover.PLAIN) for peer in PEERS)]
+    columns = [(OURS, failover.RECOMMENDED), (OURS, failover.PLAIN), *((peer, failover.PLAIN) for peer in PEERS)]
     rows = [
         [f"{work}: {METRICS[metric]}", *(cell(figures.spread(work + mode, make, metric)) for make, mode in columns)]
         for work, metric in DEPLOYMENT_DETAILS
@@ -258,7 +258,8 @@ def losses(results: Results, names: dict[str, str]) -> Iterator[str]:
             rows.append([f"[{title}](#{anchor}): {metric}", ours.brief(), f"{theirs.brief()} ({names[best]})", f"{sum(lost)} of {len(lost)}"])
     summary = paragraph(
         f"A peer has a better median than Holdfast in {len(rows) or 'none'} of the {count} comparisons on this page. The rows that say "
-        '"strict" or "proxy" compare with peers that reply before a replica has the write, and whose clients connect directly.'
+        '"strict" or "recommended" compare with peers that reply before a replica has the write, have no backup, and whose clients '
+        "connect directly."
     )
     yield f"## Where Holdfast is behind\n{summary if count else 'Nothing has been compared yet.'}"
     if rows:
@@ -269,11 +270,11 @@ def readme_part(results: Results, names: dict[str, str]) -> str:
     rows = []
     for label, group, work, metric in README_ROWS:
         figures, unit = figures_of(results, group), METRICS[metric].unit
-        proxied = figures.spread(work + failover.PROXIED, OURS, metric).brief(unit) if group in (deployed.GROUP, "failover") else ""
-        rows.append([label, proxied, *(figures.spread(work, make, metric).brief(unit) for make in MAKES)])
-    heading = ["Measurement", names[OURS] + failover.PROXIED, *(names[make] for make in MAKES)]
-    strict = deployment_conclusion(figures_of(results, deployed.GROUP), names)
-    text = paragraph(f"{provenance(results)} {strict}".rstrip())
+        recommended = figures.spread(work + failover.RECOMMENDED, OURS, metric).brief(unit) if group in (deployed.GROUP, "failover") else ""
+        rows.append([label, recommended, *(figures.spread(work, make, metric).brief(unit) for make in MAKES)])
+    heading = ["Measurement", names[OURS] + failover.RECOMMENDED, *(names[make] for make in MAKES)]
+    conclusion = deployment_conclusion(figures_of(results, deployed.GROUP), names)
+    text = paragraph(f"{provenance(results)} {conclusion}".rstrip())
     return f"\n{table(heading, rows)}\n\n{text}\n"
 
 

@@ -64,18 +64,22 @@ class ReplicatedGroup:
         directory = pathlib.Path(self.stack.enter_context(tempfile.TemporaryDirectory(prefix="bench-")), "disk")
         directory.mkdir()
         disk = SickDisk(directory)
-        node = Server(self.make, environment=disk.env, folder=directory, appendonly="yes", appendfsync="always", **options)
+        node = Server(self.make, environment=disk.env, folder=directory, **(options | {"appendonly": "yes", "appendfsync": "always"}))
         self.disks[node] = disk
         return self.stack.enter_context(node)
+
+    def servers(self) -> list[Server]:
+        return [*self.nodes, *self.sentinels]
+
+    def sentinel_settings(self) -> dict[str, object]:
+        return {}
 
     def start_sentinels(self, down_after_ms: int) -> None:
         """The replicas attach first, because a Redis sentinel looks for new ones only every ten seconds."""
         wait_until(self._replicating, "the replicas are in sync")
-        lines = [
-            f"sentinel monitor {NAME} 127.0.0.1 {self.primary.port} 2",
-            f"sentinel down-after-milliseconds {NAME} {down_after_ms}",
-            f"sentinel failover-timeout {NAME} {FAILOVER_TIMEOUT_MS}",
-        ]
+        timeouts = {"sentinel down-after-milliseconds": down_after_ms, "sentinel failover-timeout": FAILOVER_TIMEOUT_MS}
+        lines = [f"sentinel monitor {NAME} 127.0.0.1 {self.primary.port} 2"]
+        lines += [f"{name} {NAME} {value}" for name, value in (self.sentinel_settings() | timeouts).items()]
         self.sentinels = [self.stack.enter_context(Sentinel(self.make, lines, cores=self.other_cores)) for _ in range(3)]
 
     def start_proxy(self, **place: Any) -> Server:

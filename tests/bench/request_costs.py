@@ -11,6 +11,7 @@ import samples
 from callgrind import LAUNCHER, Counter, Counts
 from clients import load
 from deployed import OPTIONS
+from recommended import node_options
 from replicated import ReplicatedGroup
 from servers import Failure, Make, Server
 from works import GET, RATE_LIMITER, SET, TEN_FIELDS, Work
@@ -47,11 +48,8 @@ def replicated(stack: contextlib.ExitStack, make: Make, strict: bool = False, **
 
 def recommended(stack: contextlib.ExitStack, make: Make) -> dict[str, Server]:
     """Both builds get the recommended node's settings, so those that the previous release would refuse are left out."""
-    # ReplicatedGroup places and connects the nodes itself, and I/O threads would make the counts vary.
-    left_out = {"group-name", "group-members", "group-size", "bind", "port", "io-threads", *samples.NO_PASSWORDS, *samples.NO_HTTP,
-                *samples.NEWER_OPTIONS}
-    options = {name: value for name, (value,) in samples.settings("node").items() if name not in left_out}
-    return replicated(stack, make, strict=True, **options)
+    # I/O threads would make the counts vary.
+    return replicated(stack, make, strict=True, **node_options("io-threads", *samples.NEWER_OPTIONS))
 
 
 ROWS: dict[Setup, list[Work]] = {

@@ -78,7 +78,7 @@ def test_one_command_measures_everything_on_the_page(tmp_path):
         time_limit(values(results["string"], "per_second")["SET", make] > 10)
     assert all(values(results["memory"], "used_per_key")["1,000 random bytes with an expiry", make] > 1000 for make in MAKES)
     assert len(values(results["deployed"], "wakeups")) == 7 * 4
-    assert values(results["deployed"], "proxy_us")["SET at 10,000/s, strict, proxy", "holdfast"] > 0
+    assert values(results["deployed"], "proxy_us")["SET at 10,000/s, recommended", "holdfast"] > 0
     assert "SET, `io-threads 4`: at most 0.6 of Redis's time on the main thread: " in output
     assert values(results["json-bloom"], "used_of_text")["Array of 1 MB", "holdfast"] > 0.3
     assert "BGSAVE of a 100 MB filter: at most 10 percent more memory: " in output
@@ -93,7 +93,7 @@ def test_one_command_measures_everything_on_the_page(tmp_path):
         assert chart.name == "proxy.svg" or "Redis 8.8" in texts(chart)
         assert chart.stat().st_size < 30_000
     assert "smoke run with small sizes" in page.replace("\n", " ") and "projection" in page
-    assert "| Measurement | Holdfast, strict, proxy | Holdfast | Redis 8.8 | Valkey 9.1 |" in readme and "not measured" not in readme
+    assert "| Measurement | Holdfast, recommended | Holdfast | Redis 8.8 | Valkey 9.1 |" in readme and "not measured" not in readme
     assert all(re.search(r"\| [\d.,]+ \(", row) for row in re.findall(r"^\| \w.*", page, re.M)), "every further result has figures"
 
     before = written(tmp_path)
@@ -125,20 +125,20 @@ def test_the_page_computes_medians_and_losses_from_the_rounds(tmp_path):
 def test_the_deployment_is_held_against_the_faster_peer(tmp_path: pathlib.Path) -> None:
     store(tmp_path, {"deployed": made_up_group([
         ("SET", "holdfast", "cpu_us", (16,)), ("SET", "redis", "cpu_us", (25,)), ("SET", "valkey", "cpu_us", (20,)),
-        ("SET, strict, proxy", "holdfast", "cpu_us", (4,)), ("SET, strict, proxy", "holdfast", "proxy_us", (5,)),
-        ("SET", "holdfast", "p99_us", (900,)), ("SET", "redis", "p99_us", (800,)), ("SET, strict, proxy", "holdfast", "p99_us", (990,)),
+        ("SET, recommended", "holdfast", "cpu_us", (4,)), ("SET, recommended", "holdfast", "proxy_us", (5,)),
+        ("SET", "holdfast", "p99_us", (900,)), ("SET", "redis", "p99_us", (800,)), ("SET, recommended", "holdfast", "p99_us", (990,)),
     ])})  # fmt: skip
     assert re.findall(r"^(met|MISSED) +(.*) CPU .*: (.*)", run(tmp_path, "report"), re.M) == [
         ("MISSED", "SET: the primary's", "0.80"),
-        ("met", "SET, strict, proxy: the primary's", "0.20"),
-        ("met", "SET, strict, proxy: the proxy's", "0.25"),
+        ("met", "SET, recommended: the primary's", "0.20"),
+        ("met", "SET, recommended: the proxy's", "0.25"),
     ]
     readme = (tmp_path / "README.md").read_text().replace("\n", " ")
     assert "| 4.00 µs | 16.0 µs | 25.0 µs | 20.0 µs |" in readme and "the primary 4.00 µs and the proxy 5.00 µs" in readme
     page = (tmp_path / "docs/benchmarks.md").read_text()
     assert re.findall(r"^\| \[(Deployment.*?)\].*: (.*?) \| (\d+) \| (\d+) ", page, re.M) == [
         ("Deployment, SET", "p99 latency, µs", "900", "800"),
-        ("Deployment, SET, strict, proxy", "p99 latency, µs", "990", "800"),
+        ("Deployment, SET, recommended", "p99 latency, µs", "990", "800"),
     ]
 
 
