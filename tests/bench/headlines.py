@@ -51,7 +51,7 @@ def deployment_conclusion(figures: Figures, _: dict[str, str]) -> str:
     primary, proxy = (figures.spread(deployed.SETS.title + failover.RECOMMENDED, OURS, metric) for metric in ("cpu_us", "proxy_us"))
     if not primary or not proxy:
         return ""
-    return f"In the recommended deployment, a SET costs the primary {primary.brief('µs')} and the proxy {proxy.brief('µs')}."
+    return f"In the recommended deployment with one proxy, a SET costs the primary {primary.brief('µs')} and the proxy {proxy.brief('µs')}."
 
 
 def outage(fault: str, metric: str = "outage_ms") -> Panel:
@@ -121,7 +121,8 @@ HEADLINES = [
          for row, metric in ((deployed.SATURATED, "cpu_us"), (deployed.SATURATED, "per_second"), (deployed.FIXED_RATE, "cpu_us"))],
         "A primary has two replicas and three sentinels, and every node has an AOF with `appendfsync everysec`. The recommended "
         "deployment uses [the samples](../configs/recommended), without passwords, HTTP and joining by name. It is in strict mode, its "
-        "clients connect through the proxy, and an archiver stores every write in a directory. Fifty clients use "
+        "clients connect through one proxy, and an archiver stores every write in a directory. Several proxies "
+        "[cost the primary more](../tests/bench/README.md#trunks), because fewer requests share a packet. Fifty clients use "
         f"{deployed.KEYS:,} keys with 64-byte values. In the first two rows, they send as fast as the replies come. In the third, they "
         "send at random times, at a fixed average rate. The CPU time is that of the primary, which has its own core. The replicas, the "
         "sentinels, the proxy and the archiver share the other core with the load generator, which limits the throughput and adds to "
@@ -141,8 +142,8 @@ HEADLINES = [
         lambda figures, names: (
             "All three products have that timeout and a quorum of 2. Holdfast also has its built-in `busy-timeout` of 15 s and "
             "`sick-timeout` of 3 s, which the peers do not have. Only [the recommended deployment](#a-whole-deployment) has the proxy, and "
-            "`fast-down`, which does not wait for a crashed primary. For the hung disk, all nodes have `appendfsync "
-            "always`, and the primary's fsync calls never return. Holdfast waits for the slow script on purpose: a failover can let "
+            "`fast-down`, which does not wait for a crashed primary. For the hung disk, all nodes have `appendfsync always`, "
+            "and the primary's fsync calls never return. Holdfast waits for the slow script on purpose: a failover can let "
             "writes continue sooner, but discards whatever the script writes."
         ),
     ),

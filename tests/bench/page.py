@@ -41,8 +41,8 @@ README_ROWS = [
     ("Primary's CPU time per SET, with 2 replicas and an AOF", deployed.GROUP, deployed.SETS.title, "cpu_us"),
     ("The same with pipelines of 16", deployed.GROUP, deployed.PIPELINED.title, "cpu_us"),
     ("Latency of a single client's SET", deployed.GROUP, deployed.ALONE.title, "p50_us"),
-    ("Time without writes after `kill -9`", "failover", failover.KILLED, "outage_ms"),
-    ("The same if the primary falls silent, with a timeout of 1 s", "failover", failover.SILENT, "outage_ms"),
+    ("Time without writes if the primary falls silent, with a timeout of 1 s", "failover", failover.SILENT, "outage_ms"),
+    ("The same after `kill -9`", "failover", failover.KILLED, "outage_ms"),
     ("Bytes per key, 16-byte name and value", "memory", memory_kinds.STRINGS.title, "bytes_per_key"),
     (f"Extra memory for BGSAVE of {persistence.SNAPSHOT_KEYS // 10**6} million keys under writes", "snapshot", persistence.BGSAVE, "extra_mb"),
 ]
