@@ -1,5 +1,6 @@
 """Sites move between 0.5.0 and this release, and use merge version 2 only while every node has it."""
 
+import itertools
 import pathlib
 
 import pytest
@@ -135,6 +136,17 @@ def test_a_rollback_of_mixed_sites_needs_no_preparation(space: Workspace, form: 
         assert site_syncs(sites).items() <= syncs.items()
 
 
+def create_keys_until_version_1(sites: Sites) -> None:
+    """The last of these keys still have metadata when the caller saves the files."""
+    numbers = itertools.count()
+
+    def has_returned() -> bool:
+        sites.all[0]("SET", f"created:{next(numbers)}", "value")
+        return all(node.info("sites")["site_merge_version"] == 1 for node in nodes_of(sites))
+
+    poll(has_returned, 60, "merge version 1 is in use", 0.02)
+
+
 @pytest.mark.parametrize("form", tiers.cases(FORMATS, ci=["aof", "rdb"]))
 def test_a_prepared_rollback_from_version_2(space: Workspace, form: str) -> None:
     with Sites(space, FORMATS[form] + QUICK, paris="pair", virginia="node") as sites:
@@ -144,7 +156,7 @@ def test_a_prepared_rollback_from_version_2(space: Workspace, form: str) -> None
         with sites.load() as load:
             for node in nodes_of(sites):
                 call(node, "CONFIG", "SET", "site-merge-version", 1)
-            sites.wait_merge_version(1)
+            create_keys_until_version_1(sites)
             for node in nodes_of(sites):
                 call(node, "BGSAVE" if form == "rdb" else "BGREWRITEAOF")
                 wait_snapshot(node)

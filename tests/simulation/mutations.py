@@ -217,6 +217,7 @@ MUTATIONS = [
     Mutation("relaying-does-not-resend", SITES, "node/sites/site_upkeep.cc", "peer.link->exchange->resend();", "{}"),
     Mutation("direct-writes-overtake", SITES, SITE_EXCHANGE, "if (waits_for_earlier_writes(packet)) return {false};", ""),
     Mutation("version-2-begins-early", SITES, "node/sites/merge_version.cc", "all_allow ? 2 : 1", "2"),
+    Mutation("version-1-has-a-new-encoding", SITES, "node/sites/metadata.cc", "put && put->stamp != header.string.floor;", "put.has_value();"),
     # Sites drop metadata once nothing concurrent can arrive.
     Mutation("forget-early", SITES, "node/sites/site_state.cc", "highest_round - kRoundsKept;", "highest_round - 2;"),
     Mutation("never-forget", SITES, "node/sites/metadata_sweep.cc", "store.open(key).set_header({});",

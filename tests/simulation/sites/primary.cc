@@ -16,18 +16,19 @@ std::vector<OwnedKey> keys_with_metadata(Dataset& data) {
   return keys;
 }
 
-// Returns whether 0.5.0 could not read this.
-bool needs_version_2(const CellMetadata& metadata) {
-  const Put floor{metadata.floor};
-  return !metadata.ended.empty() || metadata.born != 0 || (metadata.put ? *metadata.put != floor : floor != Put());
-}
-
-bool needs_version_2(Dataset& data) {
-  return data.state.needs_version_2() || std::ranges::any_of(keys_with_metadata(data), [&](Key key) {
-           return load_header(data.store.open(key).header(), data.state.horizon()).eviction ||
-                  std::ranges::any_of(unsettled_cells(data, key),
-                                      [](const auto& cell) { return needs_version_2(cell.second); });
-         });
+// Returns whether 0.5.0 would refuse the bytes of an entry that has not settled. Their first number names their parts.
+bool has_metadata_of_version_2(Dataset& data) {
+  constexpr uint64_t kOldHeaderParts = 0xfff, kOldCellParts = 7;
+  const Round horizon = data.state.horizon();
+  return std::ranges::any_of(keys_with_metadata(data), [&](Key name) {
+    KeyStore& key = data.store.open(name);
+    if (Decoder(key.header()).number() > kOldHeaderParts && !is_settled_header(key.header(), horizon)) return true;
+    for (const Cell cell : key.cells_with_metadata()) {
+      const std::string_view bytes = key.cell_metadata(cell);
+      if (Decoder(bytes).number() > kOldCellParts && !load_metadata(bytes, cell.type, horizon).empty()) return true;
+    }
+    return false;
+  });
 }
 
 bool names_earlier_writes(std::string_view message, const SiteStore& store) {
@@ -233,8 +234,10 @@ void Primary::end_merge() {
   const Settings& settings = world.settings;
   const Writes arrived = arriving_on_->conveyed.front() & ~data.writes;
   world.is_out_of_order |= gives_up_order_;
-  if (world.sites[site].options.protocol_version < 2 && needs_version_2(data))
-    world.fail("{} runs 0.5.0, but has metadata of version 2", label);
+  if (world.sites[site].options.protocol_version < 2 && data.state.needs_version_2())
+    world.fail("{} runs 0.5.0, but its state needs merge version 2", label);
+  if (!data.state.needs_version_2() && has_metadata_of_version_2(data))
+    world.fail("{} shows merge version 1, but has metadata of version 2", label);
   data.writes |= arrived;
   // A restored value conveys no write, and changes nothing if it loses to another type.
   for (const Key key : {kMixedKey, kSoloKey}) note_removals(key);

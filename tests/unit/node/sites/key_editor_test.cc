@@ -129,6 +129,16 @@ TEST_F(SiteMerging, ANewStringWithAnExpiryHasAShortHeader) {
   EXPECT_FALSE(early.store.open(kKey).has_cell_metadata());
 }
 
+TEST_F(SiteMerging, AStringCreatedDuringTheReturnToVersion1HasAHeaderThatThePreviousReleaseReads) {
+  constexpr uint64_t kPartsOfThePreviousRelease = 0xfff;
+  early.state.merge_version = late.state.merge_version = 1;
+  ASSERT_TRUE(early.state.needs_version_2());
+  early.set(kStringCell, "new");
+  EXPECT_EQ(merged(), "new");
+  for (TestSite* site : {&early, &late})
+    EXPECT_LE(Decoder(site->store.open(kKey).header()).number(), kPartsOfThePreviousRelease);
+}
+
 TEST_F(SiteMerging, AWriteToALargeKeyTouchesOnlyItsCell) {
   fill_hash(10'000);
   merged();
