@@ -14,6 +14,7 @@ namespace holdfast::sentinel {
 namespace {
 
 // An election after a restart of all members has no predecessor, and may confirm the node that was the primary before.
+// The leaders of two overlapping elections can both make the same change, and then the later epoch is listed.
 // Entries above the group's epoch are from an earlier group with the same name.
 std::vector<PrimaryChange> history_of(const MonitoredPrimaryFacts& group, const GroupStatus& status) {
   std::vector<PrimaryChange> history;
@@ -23,7 +24,9 @@ std::vector<PrimaryChange> history_of(const MonitoredPrimaryFacts& group, const 
     for (NamedAddress* node : {&change.from, &change.to}) {
       if (node->member.empty() && node->address.port != 0) node->member = status.name_at(node->address);
     }
-    if (change.from.member != change.to.member) history.push_back(std::move(change));
+    if (change.from.member == change.to.member) continue;
+    if (!history.empty() && history.back().from == change.from && history.back().to == change.to) history.pop_back();
+    history.push_back(std::move(change));
   }
   std::ranges::reverse(history);
   return history;

@@ -341,5 +341,19 @@ TEST(History, ListsOnlyChangesOfPrimary) {
                                  "db2 replaced db1, which was down.", "db1 became the first primary."));
 }
 
+TEST(History, ListsAChangeOnceIfTheLeadersOfTwoEpochsHaveMadeIt) {
+  SampleGroup group;
+  const NamedAddress db1{"db1", SampleGroup::node_at(1)}, db2{"db2", SampleGroup::node_at(2)};
+  group.changes = {{.epoch = 1, .to = db1, .cause = "initial"},
+                   {.epoch = 2, .to = db1, .cause = "initial"},
+                   {.epoch = 3, .from = db1, .to = db2, .cause = "crash"},
+                   {.epoch = 4, .from = db1, .to = db2, .cause = "crash"},
+                   {.epoch = 5, .from = db2, .to = db1, .cause = "crash"},
+                   {.epoch = 6, .from = db1, .to = db2, .cause = "crash"}};
+  std::vector<uint64_t> epochs;
+  for (const PrimaryChange& change : group.view().history) epochs.push_back(change.epoch);
+  EXPECT_THAT(epochs, ElementsAre(6, 5, 4, 2));
+}
+
 }  // namespace
 }  // namespace holdfast::sentinel::test
