@@ -87,7 +87,8 @@ def known_dataset() -> dict[tuple[str, str], tuple[int, Callable[[int], Command]
 
 
 @pytest.mark.quick
-def test_each_prefix_is_within_5_percent_of_what_it_added_to_used_memory(space: Workspace) -> None:
+def test_each_prefix_is_within_5_percent_of_what_it_added_to_used_memory(space: Workspace, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("HOLDFAST_IO_THREADS", raising=False)  # The threads' own memory would be counted as data.
     node = space.node("node", NO_FILES, kind=HOLDFAST)
     if not node.info("memory")["mem_allocator"].startswith("jemalloc"):
         pytest.skip("Sizes are counted in jemalloc's size classes.")
