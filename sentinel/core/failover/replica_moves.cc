@@ -32,6 +32,11 @@ bool is_behind_epoch(const MonitoredPrimary& p, const Node& node) {
   return info->state != StrictInfo::State::following || Epoch{info->promised} < *p.config_epoch;
 }
 
+// The leader of a later epoch may have promoted this node, which would obey a SLAVEOF of any epoch.
+bool knows_later_epoch(const MonitoredPrimary& p, const Node& node) {
+  return group_id_of(node.info) == p.group.id && epoch_of(node.info) > p.config_epoch->value;
+}
+
 }  // namespace
 
 // The former primary, if it is alive, moves first and does not count for parallel-syncs, because clients may still
@@ -48,8 +53,8 @@ void ReplicaMoves::move(Step& step, MonitoredPrimary& p) {
     RoleChange& change = FailoverWriter::role_change(replica);
     if (!p.can_be_followed_by(replica) || replica.affiliation.is_stranger() || change.reconf == Reconf::done) continue;
     if (replica.busy && !change.former_primary) continue;  // the role fixer moves it later, like one that is down
-    // A restore claim has to be decided first. The role fixer moves the node if it has lost.
-    if (replica.affiliation.is_unproven() ||
+    // A later epoch or a restore claim has to be decided first. The role fixer moves the node if it has lost.
+    if (replica.affiliation.is_unproven() || knows_later_epoch(p, replica) ||
         (has_restore_claim(replica.info) && p.decision.kind != Decision::Kind::keep))
       continue;
     const bool in_place =

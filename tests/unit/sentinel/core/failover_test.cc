@@ -1,5 +1,6 @@
 // The failover itself, and the return of the old primary.
 #include "tests/unit/sentinel/core/harness.h"
+#include "tests/unit/sentinel/core/identity_lines.h"
 
 namespace holdfast::sentinel::test {
 namespace {
@@ -95,6 +96,49 @@ TEST(Failover, ParallelSyncsLimitsTheReplicasOnTheMove) {
   ASSERT_TRUE(harness.run_until([&] { return harness.noticed("+failover-end"); }, 5s));
   EXPECT_EQ(harness.times_noticed("+slave-reconf-sent"), 3u);
   EXPECT_EQ(harness.times_noticed("+slave-reconf-done"), 3u);
+}
+
+TEST(Failover, ANodeThatALaterLeaderHasPromotedIsNotReconfigured) {
+  const Endpoint third{"10.0.0.4", 6379};
+  for (const bool is_promoted : {false, true}) {
+    PersistentState state = usual_state();
+    state.primaries[0].replicas.push_back(third);
+    Harness harness(state);
+    script_usual(harness);
+    harness.server(third).follows = kPrimary;
+    const auto report_epoch = [&](const Endpoint& node, uint64_t epoch) {
+      FakeServer& server = harness.server(node);
+      const Identity identity{.run = id(node.host.back()),
+                              .role = server.is_primary ? Identity::Role::primary : Identity::Role::replica,
+                              .group = id('9'),
+                              .name = "mymaster",
+                              .epoch = epoch,
+                              .history = {{{id('1'), 0, 0}}, 100, 100}};
+      server.run_id = identity.run.str();
+      server.history = id('1').str();
+      server.more = identity_lines(server.is_primary ? "primary" : "replica", identity);
+    };
+    for (const Endpoint& node : {kPrimary, kReplica1, kReplica2, third}) report_epoch(node, 0);
+    harness.server(kReplica1).priority = 1;
+    harness.start();
+    harness.run_for(11s);
+
+    // The third replica waits for its turn, because the second one is slow to follow.
+    harness.kill(kPrimary);
+    harness.server(kReplica2).link_up = false;
+    ASSERT_TRUE(harness.run_until([&] { return harness.noticed("+slave-reconf-inprog"); }, 5s));
+    report_epoch(kReplica1, 5);
+    ASSERT_EQ(harness.server(third).count(Request::Kind::change_role), 0u);
+    if (is_promoted) {
+      harness.ask({.address = kReplica1, .epoch = Epoch{6}, .candidate = id('b')});
+      harness.server(third).is_primary = true;
+      report_epoch(third, 6);
+    }
+    harness.run_for(1500ms);
+    harness.server(kReplica2).link_up = true;
+    harness.run_for(1500ms);
+    EXPECT_EQ(harness.server(third).count(Request::Kind::change_role), is_promoted ? 0u : 1u);
+  }
 }
 
 TEST(Failover, EndsForTimeoutWhereAReplicaNeverFollows) {
