@@ -31,7 +31,7 @@ if "HOLDFAST_URL" in os.environ:
 else:
     NAME, *PORTS = os.environ["HOLDFAST_GROUP"].split()
     URL = ";".join(f"sentinel://127.0.0.1:{port}" for port in PORTS)
-    OPTIONS = {"master_name": NAME, "visibility_timeout": 5, "retry_policy": {"timeout": 5.0}}
+    OPTIONS = {"master_name": NAME, "retry_policy": {"timeout": 5.0}}
 
 app = celery.Celery("jobs_celery", broker=URL, backend=URL)
 app.conf.update(
@@ -83,20 +83,49 @@ def add(count):
         time.sleep(0.2)
 
 
-def look(count):
-    """Workers look every 100 seconds for jobs that one took and did not finish within the visibility timeout; here that is done at once."""
+def ask(question: str) -> dict | list:
+    """Asks the worker until it answers. It misses a question while it is reconnecting."""
+    while not (answers := getattr(app.control.inspect(destination=["jobs@test"], timeout=5), question)()):
+        pass
+    return answers["jobs@test"]
+
+
+def busy() -> list:
+    """The worker's jobs. The questions follow the order in which a job moves, so that none slips through."""
+    return [*ask("scheduled"), *ask("reserved"), *ask("active")]
+
+
+def drain() -> None:
+    """Waits until no job is left, and requeues those that the worker took and forgot when it lost its connection.
+
+    Celery requeues them after the visibility timeout. A timeout short enough for a test would also hit jobs that are merely slow.
+    """
     with app.connection() as connection:
         channel = connection.default_channel
-        while channel.client.llen("celery") + channel.client.hlen("unacked"):
-            channel.qos.restore_visible(num=1000, interval=1)
+
+        def pending() -> tuple[int, set[bytes]]:
+            with channel.client.pipeline() as transaction:
+                queued, taken = transaction.llen("celery").hkeys("unacked").execute()
+            return queued, set(taken)
+
+        while True:
+            queued, taken = before = pending()
+            if not queued and not busy() and pending() == before:
+                if not taken:
+                    return
+                for tag in taken:
+                    channel.qos.restore_by_tag(tag)
             time.sleep(0.1)
-    names = [f"job-{n}" for n in range(count)] + [f"chord-{first}" for first in range(0, count, 10)]
-    say("unfinished", [name for name in names if celery.result.AsyncResult(name, app=app).state != "SUCCESS"])
-    inspect = app.control.inspect(destination=["jobs@test"], timeout=60)  # it ends with the answer
-    found = {what: getattr(inspect, what)()["jobs@test"] for what in ("stats", "active", "reserved", "scheduled", "active_queues")}
+
+
+def look(count):
+    drain()
+    chords = [f"chord-{first}" for first in range(0, count, 10)]
+    results = {name: celery.result.AsyncResult(name, app=app) for name in [f"job-{n}" for n in range(count)] + chords}
+    say("unfinished", [name for name, result in results.items() if not result.successful()])
     say("look", {
-        "chord": celery.result.AsyncResult("chord-0", app=app).get(), "done": sum(found["stats"]["total"].values()),
-        "busy": found["active"] + found["reserved"] + found["scheduled"], "queue": found["active_queues"][0]["name"],
+        "chords": {name: results[name].get() for name in chords if results[name].successful()},
+        "done": sum(ask("stats")["total"].values()), "busy": busy(), "queue": ask("active_queues")[0]["name"],
     })
 
 

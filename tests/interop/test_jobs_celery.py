@@ -23,7 +23,8 @@ def test_jobs_survive_a_failover(space, strict):
     def program(name, *words):
         return jobs.Program(space, name, [sys.executable, "-m", *words], env=jobs.environment(group))
 
-    worker = program("work", "celery", "-A", "jobs_celery", "worker", "-c", PROCESSES, "-n", "jobs@test", "-l", "info")
+    # With mingle, a worker sometimes stops taking jobs after it has reconnected, also to Redis (celery/celery#8030).
+    worker = program("work", "celery", "-A", "jobs_celery", "worker", "-c", PROCESSES, "-n", "jobs@test", "-l", "info", "--without-mingle")
     worker.process.wait_log("jobs@test ready", 30)
     producer = program("add", "jobs_celery", "add", count)
     jobs.wait_for([worker], "runs", count // 3)
@@ -33,6 +34,8 @@ def test_jobs_survive_a_failover(space, strict):
     jobs.check(producer.added, [worker], failover, lost=2 + PROCESSES, recovery=5)
     (unfinished,), (seen,) = look.found("unfinished"), look.found("look")
     assert len(unfinished) <= 2 + PROCESSES
-    assert seen["chord"] == sum(range(5, 10)) and seen["busy"] == [] and seen["queue"] == "celery"
+    chords = {f"chord-{first}": sum(range(first + 5, first + 10)) for first in range(0, count, 10)}
+    assert seen["chords"] == {name: total for name, total in chords.items() if name not in unfinished}
+    assert seen["busy"] == [] and seen["queue"] == "celery"
     assert seen["done"] >= len(worker.runs)
     worker.process.kill()  # told to end, it sometimes waits for the old primary

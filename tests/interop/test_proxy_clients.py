@@ -159,7 +159,7 @@ def test_celery(site):
     poll(lambda: producer.added.keys() <= worker.update().runs.keys(), 60, "every job runs", 0.05)
     look = program("look", "jobs_celery", "look", count).finish()
     check_each_ran_once(producer, worker)
-    assert look.found("unfinished") == [[]] and look.found("look")[0]["chord"] == sum(range(5, 10))
+    assert look.found("unfinished") == [[]] and look.found("look")[0]["chords"]["chord-0"] == sum(range(5, 10))
     assert "Connection to broker lost" not in worker.process.log()
     site.check_unnoticed()
     assert worker.process.stop() == 0
