@@ -187,7 +187,9 @@ def test_a_group_is_analyzed_on_a_replica_also_when_that_one_fails(space: Worksp
 @pytest.mark.parametrize("load", ["disabled", "swapdb"])
 def test_an_analysis_survives_a_full_sync_and_a_promotion(space: Workspace, load: str) -> None:
     primary = space.node("primary", f"{NO_FILES}repl-diskless-sync-delay 0\n", kind=HOLDFAST)
-    node = space.node("node", f"{NO_FILES}repl-diskless-load {load}\nkey-load-delay 100\n", kind=HOLDFAST)
+    # By default the node replies after every 64 KB that it loads, which can take seconds with this delay.
+    slow_load = "key-load-delay 100\nloading-process-events-interval-bytes 1024\n"
+    node = space.node("node", f"{NO_FILES}repl-diskless-load {load}\n{slow_load}", kind=HOLDFAST)
     send(primary, (("SET", f"new:{i}", "v") for i in range(10_000)))
     send(node, (("SET", f"old:{i}", "v") for i in range(10_000)))
     node.pipeline([("MEMORY", "ANALYZE", 0), ("REPLICAOF", "127.0.0.1", primary.port)])  # Its caller never returns.
