@@ -25,7 +25,8 @@ def test_a_large_block_takes_only_the_pages_that_used_memory_counts(space: Works
 
 
 @pytest.mark.parametrize("fields, size", [(300, 10), (512, 10), (500, 64)])
-def test_hashes_with_expiring_fields(space: Workspace, fields: int, size: int) -> None:
+def test_hashes_with_expiring_fields(space: Workspace, fields: int, size: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("HOLDFAST_IO_THREADS", raising=False)  # A thread's spare buffer of 64 KB is 6 % of the smallest dataset.
     pairs = [word for i in range(fields) for word in (f"field:{i}", "v" * size)]
     commands = [("HSETEX", key, "EX", 3600, "FIELDS", fields, *pairs) for key in range(100)]
     ours = growth(space.node("node", CONF), commands, "used_memory")
