@@ -173,8 +173,19 @@ class LinkCutter(ThreadedServer):
         self._hidden = set(self._open)
 
     def cut_next(self, towards_node, after_bytes):
-        """Cuts the next link, or the trunk that carries it."""
-        self.plan, self.was_cut = (towards_node, after_bytes), False
+        """Cuts one link or trunk. The bytes are counted over all of them, because the next one to be active may soon be closed."""
+        with self._cutting:
+            self.plan, self.was_cut = (towards_node, after_bytes), False
+
+    def _bytes_before_cut(self, towards_node: bool, size: int) -> int | None:
+        """Counts a packet, and returns None if it is to pass whole."""
+        with self._cutting:
+            if not self.plan or self.plan[0] != towards_node:
+                return None
+            left = self.plan[1]
+            self.was_cut = size > left
+            self.plan = None if self.was_cut else (towards_node, left - size)
+            return left if self.was_cut else None
 
     def is_idle(self):
         return not self._open
@@ -187,12 +198,8 @@ class LinkCutter(ThreadedServer):
             self.deaf = False
 
     def serve(self, connection):
-        towards_node, left = None, 0
-        greeting = connection.recv(100, socket.MSG_PEEK)
-        is_link, is_trunk = greeting != encode("PROXY WATCH"), greeting == encode("PROXY TRUNK 1")
-        if is_link:
-            (towards_node, left), self.plan = self.plan or (None, 0), None
-        elif not self.passes_notices:
+        is_link = connection.recv(100, socket.MSG_PEEK) != encode("PROXY WATCH")
+        if not is_link and not self.passes_notices:
             return
         with socket.socket() as node, selectors.DefaultSelector() as selector:
             if self.narrow:
@@ -209,13 +216,8 @@ class LinkCutter(ThreadedServer):
                     for key, _ in selector.select():
                         if not (data := key.fileobj.recv(65536)):
                             return
-                        if is_trunk and self.plan:
-                            (towards_node, left), self.plan = self.plan, None
-                        if towards_node == (key.data is node):
-                            if len(data) > left:
-                                self.was_cut = True
-                                return key.data.sendall(data[:left])
-                            left -= len(data)
+                        if is_link and (left := self._bytes_before_cut(key.data is node, len(data))) is not None:
+                            return key.data.sendall(data[:left])
                         if not (connection in self._hidden if key.data is node else self.deaf and is_link):
                             key.data.sendall(data)
             finally:
