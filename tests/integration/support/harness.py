@@ -9,6 +9,7 @@ HOLDFAST_TEST_PORTS ("first-last", else any free port below the ephemeral range)
 """
 
 import atexit
+import contextlib
 import functools
 import itertools
 import os
@@ -210,12 +211,14 @@ class Process:
         """SIGTERM, and SIGKILL when that does not help. The exit code. (A primary waits up to 10 s for its replicas.)"""
         if self.running():
             self.resume()
-            self.signal(signal.SIGTERM)
-            try:
-                self.child.wait(seconds * SLOW)
-            except subprocess.TimeoutExpired:
-                self.kill()
-                raise Failure(f"{self.name} ignored SIGTERM for {seconds * SLOW:g} s") from None
+            # Redis and Valkey refuse to shut down while they write their first AOF, so they get the signal repeatedly.
+            attempts = 30 if self.is_redis_or_valkey() else 1
+            for _ in range(attempts):
+                self.signal(signal.SIGTERM)
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    return self.child.wait(seconds * SLOW / attempts)
+            self.kill()
+            raise Failure(f"{self.name} ignored SIGTERM for {seconds * SLOW:g} s")
         return self.child.returncode
 
     def complaints(self):
@@ -345,7 +348,7 @@ class Workspace:
             if "--proxy" in process.argv and process.running():
                 process.signal(signal.SIGINT)  # After a second signal, a proxy does not wait for its clients to leave.
             if process.is_redis_or_valkey():
-                process.kill()  # These ignore SIGTERM while they write their first AOF, and their shutdown is not under test.
+                process.kill()  # Their shutdown is not under test.
             try:
                 process.stop()
             except Failure as failure:
