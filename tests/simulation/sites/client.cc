@@ -160,11 +160,11 @@ size_t Command::note(Write write) {
 }
 
 // Merge version 1 removes recently written cells by puts, which also win over earlier puts that have not arrived.
-void Command::note_discard() {
+void Command::note_discard(bool evicts) {
   for (const auto& [cell, metadata] : unsettled_cells(primary_.data, key_)) {
     if (!has_version_2() && store_.value(cell)) note({Write::Kind::put, editor_->stamp(), cell});
   }
-  note({Write::Kind::clear});
+  note({.kind = Write::Kind::clear, .evicts = evicts});
 }
 
 bool Command::open(CellType type) {
@@ -220,7 +220,7 @@ void Command::remove() {
 }
 
 void Command::evict() {
-  has_version_2() ? void(note({Write::Kind::evict})) : note_discard();
+  has_version_2() ? void(note({Write::Kind::evict})) : note_discard(true);
   editor_->evict();
   if (store_.type()) store_.remove_key();
 }

@@ -277,5 +277,17 @@ TEST(SitesScenario, ACancelledEvictionDoesNotCountADeletedIncrement) {
   });
 }
 
+TEST(SitesOracle, AnEvictedFieldMayReturnAfterAnEvictionOfVersion1ButNotAfterAnotherClear) {
+  for (const bool evicts : {false, true}) {
+    MemoryStore store;
+    store.values[OwnedKey(kCart)] = {.type = CellType::hash, .cells = {{"tea", "1"}}};
+    Oracle oracle;
+    Writes known = oracle.note_founding(store);
+    oracle.note(kCart, {.kind = Write::Kind::evict}, known);
+    oracle.note(kCart, {.kind = Write::Kind::clear, .evicts = evicts}, known);
+    EXPECT_EQ(oracle.check(store, known, WallTime()).has_value(), evicts);
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::simulation::sites

@@ -104,7 +104,11 @@ Oracle::Removals Oracle::removals_of(const History& history, const Writes& known
     if (write.kind == Kind::evict) removals.evicted |= write.seen;
     if (write.kind != Kind::clear) continue;
     removals.up_to = write.stamp.time;
-    removals.cleared |= write.seen;
+    Writes taken = write.seen;
+    for (const size_t earlier : write.evicts ? known_of(history, write.seen & known) : std::vector<size_t>()) {
+      if (writes_[earlier].kind == Kind::evict) taken &= ~writes_[earlier].seen;
+    }
+    removals.cleared |= taken;
   }
   return removals;
 }

@@ -5,6 +5,7 @@
 //   - A put or increment that no removal has seen is still there, unless a later concurrent put has replaced it.
 //   - An eviction leaves what it has not seen. If there is such a write, the key keeps everything that this write had seen,
 //     unless it has been deleted or created concurrently.
+//   - An eviction of merge version 1 cannot be cancelled, but an earlier one of version 2 still can be.
 //   - A string's deletion, and every put or DEL of merge version 1, also removes what is earlier by the clock.
 #pragma once
 
@@ -37,6 +38,7 @@ struct Write {
   std::optional<WallTime> expiry;
   Writes seen;
   bool by_time = false;  // It is a put of merge version 1.
+  bool evicts = false;   // It is a clear that stands for an eviction of merge version 1.
 };
 
 class Oracle {
