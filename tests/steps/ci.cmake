@@ -1,6 +1,6 @@
 # What CI runs after tests/run. CMakeLists.txt explains step().
 
-step(build-dev 30 RUN "build dev programs simulators")
+step(build-dev 30 RUN "build dev programs simulators test_{common,node,sentinel}_metrics")
 step(build-previous 30 RUN "use_previous_release")
 
 step(processes 40 WAITS NEEDS build-dev build-previous RUN [=[
@@ -23,6 +23,8 @@ step(io-threads 20 NEEDS build-dev RUN [=[
 step(proxy-sockets 20 WAITS NEEDS build-dev RUN [=[
   HOLDFAST_DEFAULT_TRUNKS=0 pytest_by_file dev --tier quick tests/integration/test_proxy*.py
   HOLDFAST_DEFAULT_TRUNKS=0 pytest_by_file dev --tier ci -m 'not ci and not timing' tests/integration/test_proxy_{drain,links,takeover}.py]=])
+step(promtool 10 NEEDS build-dev RUN [=[
+  GTEST_FILTER='*Promtool*' ctest --test-dir build/dev -R '_metrics$' --no-tests=error --output-on-failure]=])
 step(package 20 WAITS NEEDS build-dev RUN "pytest dev --no-skips tests/integration/test_package_smoke.py")
 
 # Like the release build, this one compiles each directory by itself. It finds a missing #include that merged directories hide.

@@ -11,8 +11,7 @@
 
 namespace holdfast::tests {
 
-std::optional<std::string> promtool_complaints(std::string_view text, std::string_view prefix) {
-  if (::access("/usr/bin/promtool", X_OK) != 0) return std::nullopt;
+std::string promtool_complaints(std::string_view text, std::string_view prefix) {
   std::string chosen;
   for (std::string_view line : split(text, '\n')) {
     std::string_view name = line;

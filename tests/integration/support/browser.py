@@ -4,13 +4,13 @@ import contextlib
 import shutil
 import tempfile
 
-from selenium import webdriver
-
 from tiers import missing_peer
 
 
 @contextlib.contextmanager
 def browser(width=1280, height=900, dark=False, script=True):
+    from selenium import webdriver  # Only CI installs it, and files with quick tests import this module.
+
     program, driver = shutil.which("chromium"), shutil.which("chromedriver")
     if not program or not driver:
         missing_peer("chromium and chromedriver are not installed")

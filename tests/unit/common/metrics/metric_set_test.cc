@@ -62,17 +62,13 @@ TEST(MetricSet, PromtoolAcceptsEveryType) {
   set.gauge("holdfast_second", "B.", -1.5);
   set.histogram("holdfast_third_seconds", "C.", LatencyHistogram());
   set.summary("holdfast_fourth_seconds", "D.", {{0.5, 1}, {0.99, 2}}, 3, 4);
-  const auto complaints = tests::promtool_complaints(set.text(), "holdfast_");
-  if (!complaints) GTEST_SKIP() << "promtool is not installed";
-  EXPECT_EQ(*complaints, "");
+  EXPECT_EQ(tests::promtool_complaints(set.text(), "holdfast_"), "");
 }
 
 TEST(MetricSet, PromtoolCheckCanFail) {
   MetricSet set;
   set.counter("holdfast_a", "A counter without _total.", 1);
-  const auto complaints = tests::promtool_complaints(set.text(), "holdfast_");
-  if (!complaints) GTEST_SKIP() << "promtool is not installed";
-  EXPECT_THAT(*complaints, HasSubstr("_total"));
+  EXPECT_THAT(tests::promtool_complaints(set.text(), "holdfast_"), HasSubstr("_total"));
 }
 
 }  // namespace

@@ -34,34 +34,37 @@ unsigned status(HealthCheck check, const NodeHealth& facts, std::string_view tar
   return node_health(check, facts, *request).status;
 }
 
-TEST(NodeMetrics, HoldfastNamesPassPromtool) {
+TEST(NodeMetrics, AReplicaReportsItsLagProgressAndKeys) {
   const std::string text = node_metrics(replica_facts()).text();
   EXPECT_THAT(text, HasSubstr("holdfast_replica_lag_bytes 5000\n"));
   EXPECT_THAT(text, HasSubstr("holdfast_snapshot_progress_ratio{kind=\"rdb\"} 0.5\n"));
   EXPECT_THAT(text, HasSubstr("holdfast_loading_progress_ratio 1\n"));
   EXPECT_THAT(text, HasSubstr("redis_db_keys{db=\"db15\"} 0\n"));
   EXPECT_THAT(text, HasSubstr("redis_slowlog_length 2\n"));
-  const auto complaints = tests::promtool_complaints(text, "holdfast_");
-  if (!complaints) GTEST_SKIP() << "promtool is not installed";
-  EXPECT_EQ(*complaints, "");
 }
 
-TEST(NodeMetrics, OnlyASiteHasSiteMetrics) {
+NodeFacts site_facts() {
   NodeFacts facts;
-  EXPECT_THAT(node_metrics(facts).text(), Not(HasSubstr("site")));
   facts.health.writes.add(Obstacle::site_limit);
   facts.info =
       "site_name:paris\r\nsite_metadata_bytes:70\r\nsite_peer0:name=oslo,state=diverged\r\n"
       "site_peer1:name=tokyo,state=linked,lag_ms=1500,clock_difference_ms=-250,reason=\r\n";
-  const std::string text = node_metrics(facts).text();
+  return facts;
+}
+
+TEST(NodeMetrics, OnlyASiteHasSiteMetrics) {
+  EXPECT_THAT(node_metrics(NodeFacts()).text(), Not(HasSubstr("site")));
+  const std::string text = node_metrics(site_facts()).text();
   EXPECT_THAT(text, HasSubstr("holdfast_writes_refused{reason=\"site_limit\"} 1\n"));
   EXPECT_THAT(text, HasSubstr("holdfast_site_metadata_bytes{site_name=\"paris\"} 70\n"));
   EXPECT_THAT(text, HasSubstr("holdfast_site_link_up{site_name=\"paris\",peer=\"oslo\"} 0\n"));
   EXPECT_THAT(text, HasSubstr("holdfast_site_link_lag_seconds{site_name=\"paris\",peer=\"tokyo\"} 1.5\n"));
   EXPECT_THAT(text, HasSubstr("holdfast_site_clock_difference_seconds{site_name=\"paris\",peer=\"tokyo\"} -0.25\n"));
-  const auto complaints = tests::promtool_complaints(text, "holdfast_");
-  if (!complaints) GTEST_SKIP() << "promtool is not installed";
-  EXPECT_EQ(*complaints, "");
+}
+
+TEST(NodeMetrics, HoldfastNamesPassPromtool) {
+  EXPECT_EQ(tests::promtool_complaints(node_metrics(replica_facts()).text(), "holdfast_"), "");
+  EXPECT_EQ(tests::promtool_complaints(node_metrics(site_facts()).text(), "holdfast_"), "");
 }
 
 TEST(NodeMetrics, OutputBufferLimitsAreThereByClass) {

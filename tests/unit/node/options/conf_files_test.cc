@@ -162,7 +162,7 @@ void expect_redis_takes(const std::string& path) {
 }
 
 TEST(RealRedis, TakesARewrittenFile) {
-  if (!std::filesystem::exists(kRedisServer)) GTEST_SKIP() << "redis-server is not installed";
+  ASSERT_TRUE(std::filesystem::exists(kRedisServer));
   TemporaryFolder folder;
   const std::string path = folder.path + "/n.conf";
   const std::string original =
@@ -202,7 +202,7 @@ TEST(RealRedis, TakesARewrittenFile) {
 }
 
 TEST(RealRedis, TakesEveryOptionWeCanWrite) {
-  if (!std::filesystem::exists(kRedisServer)) GTEST_SKIP() << "redis-server is not installed";
+  ASSERT_TRUE(std::filesystem::exists(kRedisServer));
   TemporaryFolder folder;
   Loaded node;
   std::string text;
@@ -220,7 +220,7 @@ TEST(RealRedis, TakesEveryOptionWeCanWrite) {
 }
 
 TEST(RealRedis, AnswersConfigGetWithOurNamesAndDefaults) {
-  if (!std::filesystem::exists(kRedisServer)) GTEST_SKIP() << "redis-server is not installed";
+  ASSERT_TRUE(std::filesystem::exists(kRedisServer));
   TemporaryFolder folder;
   const std::string out = output_of(
       fmt::format("cd {0} && {{ {1} --port 0 --unixsocket {0}/s >log 2>&1 & pid=$!; }}; "

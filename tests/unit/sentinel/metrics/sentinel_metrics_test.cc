@@ -101,9 +101,7 @@ TEST(SentinelMetrics, ALoopThatAnswersNobodyIsNotUp) {
 }
 
 TEST(SentinelMetrics, HoldfastNamesPassPromtool) {
-  const auto complaints = tests::promtool_complaints(sentinel_metrics(facts_of_one_primary()).text(), "holdfast_");
-  if (!complaints) GTEST_SKIP() << "promtool is not installed";
-  EXPECT_EQ(*complaints, "");
+  EXPECT_EQ(tests::promtool_complaints(sentinel_metrics(facts_of_one_primary()).text(), "holdfast_"), "");
 }
 
 TEST(SentinelHealth, QuorumFollowsCkquorum) {
