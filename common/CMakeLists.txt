@@ -39,5 +39,5 @@ holdfast_library(common/handlers DEPENDS common/base common/log common/command c
 
 holdfast_unit(common_backup)
 holdfast_library(common/archive DEPENDS common/base common/fs common/resp LIBRARIES zstd)
-holdfast_library(common/archive/io DEPENDS common/base common/time common/fs common/archive common/net
+holdfast_library(common/archive/io DEPENDS common/base common/time common/fs common/process common/archive common/net
                  LIBRARIES nlohmann_json::nlohmann_json)

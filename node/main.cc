@@ -19,6 +19,7 @@
 #include "common/config/service_user.h"
 #include "common/config/state_directory.h"
 #include "common/log/log.h"
+#include "common/process/child.h"
 #include "common/process/cpu_limit.h"
 #include "common/process/memory_limit.h"
 #include "common/process/memory_test.h"
@@ -215,6 +216,7 @@ int analyze_file(const std::string& path, FileSystem& fs) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  process::keep_exit_statuses();
   std::setlocale(LC_COLLATE, "");  // SORT ALPHA orders as the user does
   std::vector<std::string> arguments(argv, argv + argc);
   const bool archives = arguments.size() > 1 && arguments[1] == "--archive";

@@ -35,6 +35,7 @@
 #include "common/fs/name_lock.h"
 #include "common/log/log.h"
 #include "common/net/socket.h"
+#include "common/process/child.h"
 #include "common/process/helper_thread.h"
 #include "common/process/memory_test.h"
 #include "common/process/process.h"
@@ -502,6 +503,7 @@ int main_with(std::span<const std::string> arguments) {
 }  // namespace holdfast::sentinel
 
 int main(int argc, char** argv) {
+  holdfast::process::keep_exit_statuses();
   const std::vector<std::string> arguments(argv, argv + argc);
   holdfast::process::keep_arguments(argc, argv);
   return holdfast::sentinel::main_with(arguments);

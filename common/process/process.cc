@@ -7,7 +7,6 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -28,6 +27,7 @@
 #include "common/base/version.h"
 #include "common/log/crash_file.h"
 #include "common/log/log.h"
+#include "common/process/child.h"
 #include "common/process/crash_hook.h"
 #include "common/process/open_files.h"
 
@@ -229,13 +229,9 @@ void set_up_signals() {
   }
   ::signal(SIGPIPE, SIG_IGN);
   ::signal(SIGHUP, SIG_IGN);
-  // PID 1 of a container inherits every orphan, which would remain a zombie. While SIGCHLD is ignored, the kernel reaps
-  // them. A part that starts children of its own installs a handler, and must then reap all children (ScriptRunner).
   if (::getpid() == 1) {
-    ::signal(SIGCHLD, SIG_IGN);
-    while (::waitpid(-1, nullptr, WNOHANG) > 0) {
-    }
-    // The kernel also discards the signals for which PID 1 has no handler. These last until the server installs its own.
+    reap_orphans();
+    // The kernel discards the signals for which PID 1 has no handler. These last until the server installs its own.
     for (const int number : {SIGTERM, SIGINT}) ::signal(number, [](int received) { ::_exit(128 + received); });
   }
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)

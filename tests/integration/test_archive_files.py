@@ -75,9 +75,10 @@ def test_the_archiver_replaces_a_base_that_the_store_has_lost(space: Workspace) 
     assert archiver.restored_digest(archiver.settle(node)) == digest_of(node)
 
 
-def test_retention_makes_room_in_a_store_that_refuses_uploads(space: Workspace) -> None:
+@pytest.mark.parametrize("parent", tiers.cases(["host", "container"], ci=["container"]))
+def test_retention_makes_room_in_a_store_that_refuses_uploads(space: Workspace, parent: str) -> None:
     node, clock, programs = space.node("node", SOURCE), WrongClock(space), space.subfolder("programs")
-    archiver = Archiver(space, nodes=[node], location=f":local:{space.subfolder('store')}")
+    archiver = Archiver(space, nodes=[node], location=f":local:{space.subfolder('store')}", parent=parent)
     archiver.environment |= clock.env
     clock.set_ahead(-3 * DAY)
     archiver.start().finish(old := next_second() - 3 * DAY)

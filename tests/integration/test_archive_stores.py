@@ -1,4 +1,7 @@
-"""The archiver with a real S3 server that stops, freezes, fills up and loses objects, through two builds of rclone."""
+"""The archiver with a real S3 server that stops, freezes, fills up and loses objects, through two builds of rclone.
+
+The archiver runs both as an ordinary process and as PID 1 of a container.
+"""
 
 import itertools
 import random
@@ -15,6 +18,7 @@ from s3_server import RCLONES, S3Server, rclone_program
 
 pytestmark = [pytest.mark.ours, pytest.mark.ci]
 DENIED = "Forbidden|SignatureDoesNotMatch"  # The reply to a HEAD request has no body with the exact cause.
+BOTH_PARENTS = pytest.mark.parametrize("parent", ["host", "container"])
 
 
 @pytest.fixture
@@ -49,9 +53,10 @@ def assert_caught_up(archiver: Archiver, node: Server, states: list[tuple[int, s
     archiver.backup("verify")
 
 
+@BOTH_PARENTS
 @pytest.mark.parametrize("rclone", tiers.cases(RCLONES, ci=["debian"]))
-def test_wrong_credentials_are_explained_and_lose_nothing(space: Workspace, node: Server, s3: S3Server, rclone: str) -> None:
-    archiver = Archiver(space, nodes=[node], s3=s3, rclone=rclone)
+def test_wrong_credentials_are_explained_and_lose_nothing(space: Workspace, node: Server, s3: S3Server, rclone: str, parent: str) -> None:
+    archiver = Archiver(space, nodes=[node], s3=s3, rclone=rclone, parent=parent)
     s3.config.write_text(s3.config_text(secret="wrong"))
     for refused in (archiver.check_config(), archiver.backup("list", check=False)):
         assert refused.returncode != 0 and re.search(DENIED, refused.stdout), refused.stdout
@@ -68,9 +73,10 @@ def test_wrong_credentials_are_explained_and_lose_nothing(space: Workspace, node
 @pytest.mark.long
 @pytest.mark.parametrize("rclone", RCLONES)
 @pytest.mark.parametrize("outage", ["stopped", "frozen", "full"])
-def test_the_spool_bridges_an_outage_of_the_store(space: Workspace, node: Server, outage: str, rclone: str) -> None:
+@BOTH_PARENTS
+def test_the_spool_bridges_an_outage_of_the_store(space: Workspace, node: Server, outage: str, rclone: str, parent: str) -> None:
     s3 = S3Server(space, volumes=2, volume_mb=1) if outage == "full" else S3Server(space)
-    archiver = Archiver(space, nodes=[node], s3=s3, rclone=rclone).start()
+    archiver = Archiver(space, nodes=[node], s3=s3, rclone=rclone, parent=parent).start()
     states = [archived_state(archiver, node)]
     if outage == "full":
         numbers = itertools.count()
@@ -90,9 +96,10 @@ def test_the_spool_bridges_an_outage_of_the_store(space: Workspace, node: Server
 
 
 @pytest.mark.long
-def test_at_the_spool_limit_the_archiver_disconnects_until_the_store_returns(space: Workspace, node: Server, s3: S3Server) -> None:
+@BOTH_PARENTS
+def test_at_the_spool_limit_the_archiver_disconnects_until_the_store_returns(space: Workspace, node: Server, s3: S3Server, parent: str) -> None:
     node.cli("CONFIG", "SET", "maxmemory", "128mb")  # This limits the backlog to 4 MB.
-    archiver = Archiver(space, nodes=[node], s3=s3, conf="archive-spool-limit 4mb\n").start()
+    archiver = Archiver(space, nodes=[node], s3=s3, conf="archive-spool-limit 4mb\n", parent=parent).start()
     before = archived_state(archiver, node)
     s3.process.stop()
 
@@ -144,7 +151,8 @@ def test_damaged_objects_are_refused_before_the_target_is_touched(space: Workspa
     assert archiver.restored_digest(second) == digest
 
 
-def test_after_a_change_of_the_passphrase_the_archiver_fetches_another_base(space: Workspace, node: Server) -> None:
+@pytest.mark.parametrize("parent", tiers.cases(["host", "container"], ci=["container"]))
+def test_after_a_change_of_the_passphrase_the_archiver_fetches_another_base(space: Workspace, node: Server, parent: str) -> None:
     config, storage = space.subfolder("rclone") / "rclone.conf", space.subfolder("storage")
 
     def set_passphrase(passphrase: str) -> None:
@@ -152,7 +160,7 @@ def test_after_a_change_of_the_passphrase_the_archiver_fetches_another_base(spac
                         "filename_encryption=off", f"password={passphrase}", "--obscure"], check=True, capture_output=True)
 
     set_passphrase("first")
-    archiver = Archiver(space, [node], location="secret:shop", conf=f"archive-rclone-config {config}\n").start()
+    archiver = Archiver(space, [node], location="secret:shop", conf=f"archive-rclone-config {config}\n", parent=parent).start()
     archived_state(archiver, node)
     archiver.stop()
     assert "Cannot read back" not in archiver.process.log()

@@ -16,6 +16,7 @@
 #include "common/base/text.h"
 #include "common/fs/file_system.h"
 #include "common/net/owned_descriptor.h"
+#include "common/process/child.h"
 
 namespace holdfast::archive {
 
@@ -154,9 +155,9 @@ Result<std::string> run_rclone(const StoreSettings& settings, const std::vector<
   auto text = collect_output(settings, output->reader.get(), log->reader.get(), watch);
   if (!text) ::kill(-*child, SIGKILL);
   if (!text) ::kill(*child, SIGKILL);  // It may not have made its process group yet.
-  int status = 0;
-  while (::waitpid(*child, &status, 0) < 0 && errno == EINTR) {
-  }
+  const auto ended = process::wait_for_child(*child);
+  if (!ended) return std::unexpected(ended.error());
+  const int status = *ended;
   if (!text || status == 0) return text;
   if (!WIFEXITED(status)) return fail("rclone was killed by signal {}", WTERMSIG(status));
   if (WEXITSTATUS(status) == kCannotExecute) {

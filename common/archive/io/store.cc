@@ -40,8 +40,11 @@ class DirectoryStore final : public Store {
       for (const std::string& name : *names) {
         const std::string path = join_path(directory, name);
         struct stat status{};
-        if (::stat(join_path(root_, path).c_str(), &status) != 0) continue;  // Retention has just deleted it.
-        files.push_back({path, static_cast<uint64_t>(status.st_size)});
+        if (::stat(join_path(root_, path).c_str(), &status) == 0) {
+          files.push_back({path, static_cast<uint64_t>(status.st_size)});
+        } else if (errno != ENOENT) {  // Retention may just have deleted it.
+          return fail_errno(errno, join_path(root_, path));
+        }
       }
     }
     return files;

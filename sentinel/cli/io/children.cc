@@ -4,7 +4,6 @@
 #include <grp.h>
 #include <pwd.h>
 #include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,6 +13,7 @@
 
 #include "common/base/text.h"
 #include "common/net/owned_descriptor.h"
+#include "common/process/child.h"
 #include "sentinel/cli/io/host.h"
 
 namespace holdfast::sentinel::cli {
@@ -92,10 +92,7 @@ Finished run_child(const Launch& launch) {
     if (size < 0 && errno != EINTR) break;
     if (size > 0) finished.output.append(block.data(), size);
   }
-  int status = -1;
-  while (::waitpid(*child, &status, 0) < 0 && errno == EINTR) {
-  }
-  finished.succeeded = status == 0;
+  finished.succeeded = process::wait_for_child(*child) == 0;
   return finished;
 }
 

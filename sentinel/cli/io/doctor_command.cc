@@ -14,8 +14,8 @@ namespace holdfast::sentinel::cli {
 
 namespace {
 
-std::vector<ServiceFacts> examine_services(const std::vector<Service>& services) {
-  std::map<std::string, UnitState> units = read_units();
+std::vector<ServiceFacts> examine_services(const std::vector<Service>& services,
+                                           std::map<std::string, UnitState> units) {
   std::vector<ServiceFacts> all;
   for (const Service& service : services) {
     const Finished checked = check_service(service);
@@ -95,7 +95,9 @@ Result<int> doctor_command(const Request& request) {
   }
   const auto target = target_of(*services, request);
   if (!target) return std::unexpected(target.error());
-  const std::vector<ServiceFacts> examined = examine_services(*services);
+  std::map<std::string, UnitState> units;
+  if (const auto listed = read_units(units); !listed) return std::unexpected(listed.error());
+  const std::vector<ServiceFacts> examined = examine_services(*services, std::move(units));
   std::vector<Finding> findings = diagnose_host(examined);
   if (!target->sentinels.empty()) {
     if (const auto client = GroupClient::open(request)) {

@@ -69,7 +69,9 @@ std::vector<Service> pod_services() {
 
 std::vector<Service> installed_services() {
   std::vector<Service> services;
-  for (const auto& [unit, state] : read_units()) services.push_back(*service_of_unit(unit));
+  std::map<std::string, UnitState> units;
+  (void)read_units(units);  // The enabled units are enough to find the group.
+  for (const auto& [unit, state] : units) services.push_back(*service_of_unit(unit));
   if (services.empty() && ::access(kChartDirectory, F_OK) == 0) services = pod_services();
   const std::string dev = default_dev_directory();
   struct stat status{};
@@ -108,15 +110,15 @@ std::string default_dev_directory() {
 
 bool has_systemd() { return ::access("/run/systemd/system", F_OK) == 0; }
 
-std::map<std::string, UnitState> read_units() {
-  std::map<std::string, UnitState> units;
-  if (!has_systemd()) return units;
+Result<> read_units(std::map<std::string, UnitState>& units) {
+  if (!has_systemd()) return {};
   for (const std::string& name :
        PosixFileSystem().list("/etc/systemd/system/multi-user.target.wants").value_or(std::vector<std::string>())) {
     if (const auto service = service_of_unit(name)) units[service->unit].enabled = true;
   }
   const Finished listed =
       run_child({{"systemctl", "list-units", "--plain", "--no-legend", "--full", "holdfast-*@*.service"}});
+  if (!listed.succeeded) return fail("systemd could not list its running units: {}", printable(trim(listed.output)));
   for (const std::string_view line : split(listed.output, '\n')) {
     const config::Words columns = config::split_line(line).value_or(config::Words());
     const auto service = columns.size() > 2 ? service_of_unit(columns[0]) : std::nullopt;
@@ -125,7 +127,7 @@ std::map<std::string, UnitState> read_units() {
     units[service->unit].active =
         columns[2] != "failed" && !(columns.size() > 3 && columns[3].starts_with("auto-restart"));
   }
-  return units;
+  return {};
 }
 
 Result<std::vector<Service>> find_services(const Request& request) {

@@ -17,9 +17,9 @@ std::string programs_directory();
 std::string default_dev_directory();
 bool has_systemd();
 
-// Returns the units of nodes, sentinels, proxies and archivers that are enabled or active, or that systemd keeps
-// restarting.
-std::map<std::string, UnitState> read_units();
+// Adds the units of nodes, sentinels, proxies and archivers that are enabled or active, or that systemd keeps
+// restarting. If systemd does not reply, this adds only the enabled units, and fails.
+Result<> read_units(std::map<std::string, UnitState>& units);
 
 // Returns the services of --config, or else of the systemd units, of the chart's pod, or of `holdfast dev`. Each one's
 // configuration contains its included files.

@@ -123,7 +123,7 @@ Result<Installer> Installer::open() {
 
 Result<> Installer::read_host(const Request& request, InitFacts& facts) const {
   PosixFileSystem fs;
-  facts.units = read_units();
+  if (auto listed = read_units(facts.units); !listed) return listed;
   for (auto& [unit, state] : facts.units) state.outdated = fs.exists(join_path(kOutdatedUnits, unit));
   for (const Role role : {Role::node, Role::sentinel, Role::proxy}) {
     const std::string sample = fmt::format("{}/../share/holdfast/{}.conf", programs_directory(), name_of(role));

@@ -18,6 +18,9 @@ import time
 import urllib.request
 from collections.abc import Iterable, Iterator
 
+import pytest
+
+import hosts
 from harness import BIN, Failure, Process, Server, Workspace, free_port, patience, poll
 from s3_server import ENVIRONMENT, S3Server, rclone_program
 from settling import Member, fields
@@ -25,6 +28,9 @@ from settling import Member, fields
 # A source needs these lines for digest_of(), and for full syncs that start immediately.
 SOURCE = 'save ""\nenable-debug-command yes\nrepl-diskless-sync-delay 0\n'
 DIGEST_COMMANDS = [("DEBUG", "DIGEST"), ("FUNCTION", "LIST", "WITHCODE")]
+# The commands under which the archiver and `holdfast backup` can run. In a container, each of them is PID 1.
+PARENTS = {"host": [], "container": ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"],
+           "ignoring": ["env", "--ignore-signal=CHLD", "--block-signal=CHLD"]}
 _numbers = itertools.count(1)
 
 
@@ -46,17 +52,38 @@ def digest_of(node: Member) -> str:
     return digest_from(*node.pipeline(DIGEST_COMMANDS))
 
 
+def _children_of(pid: int) -> list[int]:
+    return [int(child) for path in pathlib.Path(f"/proc/{pid}/task").glob("*/children") for child in path.read_text().split()]
+
+
+class _ArchiverProcess(Process):
+    """unshare passes on no signals, so they go to its child."""
+
+    def _own_pid(self) -> int:
+        return next(iter(_children_of(self.pid)), self.pid) if self.argv[0] == "unshare" else self.pid
+
+    def children(self) -> list[int]:
+        return _children_of(self._own_pid())
+
+    def signal(self, number: int) -> None:
+        self.expected_signals.add(int(number))
+        if self.running():
+            os.kill(self._own_pid(), number)
+
+
 class Archiver:
     """Archives into the directory `archive`, into a bucket of `s3`, or to `location`. `conf` has further lines of its config file.
 
-    `rclone` is one of s3_server.RCLONES. `host` is the network namespace in which the archiver runs."""
+    `rclone` is one of s3_server.RCLONES. `host` is the network namespace in which the archiver runs, and `parent` one of PARENTS."""
 
-    process: Process
+    process: _ArchiverProcess
 
     def __init__(self, space: Workspace, nodes: Iterable[Member] = (), sentinels: Iterable[Member] = (), group: str = "mymaster",
                  conf: str = "", name: str = "archiver", location: str = "", s3: S3Server | None = None, rclone: str = "debian",
-                 host: contextlib.AbstractContextManager = contextlib.nullcontext()) -> None:
-        self.space, self.name, self.host = space, name, host
+                 host: contextlib.AbstractContextManager = contextlib.nullcontext(), parent: str = "host") -> None:
+        if parent == "container" and (reason := hosts.available()):
+            pytest.skip(reason)
+        self.space, self.name, self.host, self.parent = space, name, host, PARENTS[parent]
         self.directory, self.http_port = space.subfolder(name), free_port()
         self.spool, self.conf = self.directory / "spool", self.directory / f"{name}.conf"
         self.location = location or (f"store:backups/{name}-{next(_numbers)}" if s3 else str(space.subfolder("archive")))
@@ -73,7 +100,8 @@ class Archiver:
     def start(self, *options: object, wait: bool = True) -> "Archiver":
         """Starts the archiver, which continues from its spool. With `wait`, this returns once it receives the stream."""
         with self.host:
-            self.process = Process(self.name, [self.program, "--archive", self.conf, *options], self.directory, env=self.environment)
+            self.process = _ArchiverProcess(self.name, [*self.parent, self.program, "--archive", self.conf, *options], self.directory,
+                                            env=self.environment)
         self.space.processes.append(self.process)
         if wait:
             self.wait_following()
@@ -171,5 +199,5 @@ class Archiver:
 
     def _run(self, argv: list, stdin: str = "") -> subprocess.CompletedProcess:
         with self.host:
-            return subprocess.run(list(map(str, argv)), input=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+            return subprocess.run([*self.parent, *map(str, argv)], input=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                                   env=os.environ | self.environment, cwd=self.directory, timeout=patience(300), check=False)
