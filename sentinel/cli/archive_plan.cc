@@ -49,15 +49,28 @@ Result<> check_directory(const std::string& directory, const ArchiveFacts& facts
   return {};
 }
 
-// RequiresMountsFor= knows only the mounts that systemd makes. The "+" runs the check outside the sandbox, in which every
-// writable path is a mount point.
+// The "+" runs the check outside the sandbox, in which every writable path is a mount point.
 constexpr std::string_view kMountCheck = "ExecStartPre=+mountpoint \"";
 
+// Escapes the path as systemd.unit(5) describes.
+std::string mount_unit_of(const std::string& mount_point) {
+  std::string name;
+  for (const unsigned char c : mount_point.substr(1)) {
+    const bool plain = std::isalnum(c) != 0 || c == ':' || c == '_' || (c == '.' && !name.empty());
+    name += c == '/' ? "-" : plain ? std::string(1, static_cast<char>(c)) : fmt::format("\\x{:02x}", c);
+  }
+  return name + ".mount";
+}
+
+// With RequiresMountsFor=, a disk that is late would end the backup, because systemd does not retry a unit whose dependency
+// has failed. It does retry a failed check, and each attempt starts the wanted mount again.
 std::string drop_in_for(const std::string& directory, const std::string& mount_point) {
-  return fmt::format(
-      "# Written by \"holdfast init archive\", which replaces this file.\n"
-      "[Unit]\nRequiresMountsFor=\"{0}\"\n\n[Service]\nReadWritePaths=\"{0}\"\n{1}",
-      directory, mount_point == "/" ? "" : fmt::format("{}{}\"\n", kMountCheck, mount_point));
+  std::string text = fmt::format(
+      "# Written by \"holdfast init archive\", which replaces this file.\n[Service]\nReadWritePaths=\"{}\"\n",
+      directory);
+  if (mount_point == "/") return text;
+  return text + fmt::format("{0}{1}\"\n\n[Unit]\nWants={2}\nAfter={2}\n", kMountCheck, mount_point,
+                            mount_unit_of(mount_point));
 }
 
 std::string checked_mount_point(const std::string& drop_in) {

@@ -64,6 +64,18 @@ def test_a_member_archives_to_a_disk_and_then_through_rclone() -> None:
         host.run("mount --bind /srv/real /srv/disk")
         poll(lambda: host.run(f"systemctl is-active {UNIT}", check=False) == "active\n", 30, "the archiver starts", 0.2)
 
+        # A mount that fails at first, as a network disk does when it is late, is tried again.
+        host.run(f"""
+            systemctl stop {UNIT}; umount /srv/disk
+            echo '/dev/null /srv/disk ext4 noauto' >/etc/fstab; systemctl daemon-reload
+            systemctl start --no-block {UNIT}""")
+        poll(lambda: "Failed to mount" in host.run("journalctl -u srv-disk.mount"), 30, "the mount fails", 0.2)
+        host.run("echo '/srv/real /srv/disk none bind,noauto' >/etc/fstab; systemctl daemon-reload")
+        poll(lambda: host.run(f"systemctl is-active {UNIT}", check=False) == "active\n", 60, "the archiver starts again", 0.2)
+
+        # If systemd cannot say which units run, init must not conclude that none needs a restart.
+        assert "could not list its running units" in refused(host, f"(mkdir -p broken; ln -sf /bin/false broken/systemctl; PATH=broken:$PATH {init})")
+
         # The new location gets a snapshot of its own, and the service only the remote that it needs.
         host.run("rclone config create private alias remote=/etc; rclone config create sealed crypt remote=/srv/sealed password=secret")
         init = f"holdfast init archive sealed:shop {MEMBERS}"

@@ -102,8 +102,9 @@ def test_the_image_is_small_and_its_user_is_a_number(podman):
     image, base = json.loads(podman("image", "inspect", "holdfast", "debian:bookworm-slim"))
     assert image["Config"]["User"] == "101:102"
     print(f"The image adds {(image['Size'] - base['Size']) / MB:.0f} MB to its base.")
-    assert image["Size"] - base["Size"] < 115 * MB  # rclone takes half of that.
-    assert "rclone v" in podman.run("holdfast", "rclone", "version")
+    assert image["Size"] - base["Size"] < 175 * MB  # rclone takes two thirds of that.
+    flags = podman.run("holdfast", "rclone", "help", "flags")
+    assert all(f"--{store}-env-auth" in flags for store in ("s3", "gcs", "azureblob"))
     podman.run("holdfast", "test", "-s", "/etc/ssl/certs/ca-certificates.crt")
     for program in (["--version"], ["holdfast-sentinel", "--version"], ["redis-server", "--version"]):
         assert "holdfast" in podman.run("holdfast", *program)

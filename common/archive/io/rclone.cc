@@ -134,9 +134,11 @@ Result<std::string> collect_output(const StoreSettings& settings, int output_fd,
 
 Result<std::string> run_rclone(const StoreSettings& settings, const std::vector<std::string>& arguments,
                                std::string_view input) {
+  // Before 1.61, rclone checks an upload by its version ID, which many keys and stores do not permit. The second attempt
+  // checks it by its name.
   std::vector<std::string> words{
       "rclone",      "--use-json-log",        "--stats=1s",          "--stats-log-level=NOTICE",
-      "--retries=1", "--low-level-retries=3", "--ask-password=false"};
+      "--retries=2", "--low-level-retries=3", "--ask-password=false"};
   if (!settings.rclone_config.empty()) words.push_back("--config=" + settings.rclone_config);
   words.insert(words.end(), arguments.begin(), arguments.end());
 

@@ -149,7 +149,9 @@ class RcloneStore final : public Store {
   }
 
   Result<> remove(std::span<const std::string> paths) override {
-    if (auto deleted = run_on(paths, {"delete", "--", settings_.location}); !deleted) return deleted;
+    // On Backblaze B2, rclone would otherwise only hide the files, and their data would stay for ever.
+    if (auto deleted = run_on(paths, {"delete", "--b2-hard-delete", "--", settings_.location}); !deleted)
+      return deleted;
     for (const std::string& directory : directories_of(paths)) {
       const bool at_root = settings_.location.ends_with(':');
       // This fails if the directory still has files.

@@ -35,6 +35,14 @@ class CliArchivePlan : public testing::Test {
   Service archiver = installed_service(Role::archive, "mymaster");
 };
 
+TEST_F(CliArchivePlan, TheUnitWantsItsMountButDoesNotFailWithIt) {
+  facts.mounted.insert("/mnt/nas-1/my disk.b");
+  const std::string drop_in = plan("/mnt/nas-1/my disk.b/shop").drop_in.value();
+  const std::string unit = R"(mnt-nas\x2d1-my\x20disk.b.mount)";
+  EXPECT_THAT(drop_in, testing::EndsWith("\n[Unit]\nWants=" + unit + "\nAfter=" + unit + "\n"));
+  EXPECT_THAT(drop_in, testing::Not(HasSubstr("Requires")));
+}
+
 TEST_F(CliArchivePlan, TheUnitMayWriteToTheDirectoryOnlyWhileItsDiskIsMounted) {
   EXPECT_THAT(plan("/mnt/disk2").drop_in.value(), testing::EndsWith("\nReadWritePaths=\"/mnt/disk2\"\n"));
   facts.drop_in = plan("/mnt/disk/my shop").drop_in.value();
