@@ -5,6 +5,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "common/fs/shell_path.h"
+
 namespace holdfast::config {
 
 std::string state_directory(const ServerOptions& options) {
@@ -18,6 +20,7 @@ Result<> check_state_directory(const ServerOptions& options, FileSystem& fs) {
   const std::string path = state_directory(options);
   if (path.empty()) return {};
   const bool exists = fs.exists(path);
+  if (auto literal = check_no_shell_syntax(options.state_dir); !exists && !literal) return literal;
   const std::string entry = join_path(exists ? path : directory_of(path), ".");  // fails for anything but a directory
   if (::access(entry.c_str(), W_OK | X_OK) == 0) return {};
   const int code = errno;

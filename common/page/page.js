@@ -96,12 +96,12 @@ function showTimes() {
     const moment = Number(at ?? since ?? until ?? ago);
     const date = new Date(moment);
     const age = now - moment;
+    time.title = date.toISOString(); // `holdfast backup restore --at` accepts this form.
     let text = clock(date, age);
     if (until !== undefined) {
       text = age < 0 ? `in ${span(-age)}` : "now";
       if (age < 0) next = Math.min(next, 100);
     } else if (since !== undefined || ago !== undefined) {
-      time.title = date.toLocaleString();
       text = since !== undefined ? `for ${span(age)}` : `${span(age)} ago`;
       next = Math.min(next, age < 10_000 ? 100 : age < 120_000 ? 1000 : 60_000);
     }

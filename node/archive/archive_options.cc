@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/config/server_codecs.h"
+#include "common/fs/shell_path.h"
 
 namespace holdfast::node {
 
@@ -35,7 +36,7 @@ void add_archive_rows(config::Registry& registry, ArchiveOptions& options) {
   registry.integer("http-port", options.http_port, 0, 65535, kFlags,
                    "HTTP port for metrics and /health; 0 disables it.");
   registry.text("archive-to", options.to, kFlags,
-                "Directory, or rclone remote such as store:backups/shop, for the archive.");
+                "Directory, or rclone remote such as store:backups/shop, for the archive.", check_no_shell_syntax);
   registry.text("archive-group", options.group, kFlags,
                 "Name under which the sentinels monitor the primary. It also labels the archive's files.",
                 check_archived_name);
@@ -50,8 +51,8 @@ void add_archive_rows(config::Registry& registry, ArchiveOptions& options) {
                    "Days for which every second stays restorable; 0 deletes nothing.");
   registry.memory("archive-spool-limit", options.spool_limit, 1 << 20, INT64_MAX, kFlags,
                   "Disk space for the segments that wait for their upload. At the limit, the archiver disconnects.");
-  registry.text("archive-rclone-config", options.rclone_config, kFlags,
-                "rclone's config file, if not its default one.");
+  registry.text("archive-rclone-config", options.rclone_config, kFlags, "rclone's config file, if not its default one.",
+                check_no_shell_syntax);
   registry.text("masteruser", options.masteruser, kFlags, "User with which the archiver logs in to the nodes.");
   registry.text("masterauth", options.masterauth, kFlags | config::kSensitive,
                 "Password with which the archiver logs in to the nodes.");

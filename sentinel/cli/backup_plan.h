@@ -1,7 +1,6 @@
-// Decides which archive `holdfast backup` reads, and which time a user means. Pure.
+// Decides which archive `holdfast backup` reads. Pure.
 #pragma once
 
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -32,8 +31,5 @@ Result<std::string> archived_group(const archive::Catalog& catalog, const Archiv
 
 // Returns whether one of the services belongs to this group.
 bool has_group(std::span<const Service> services, const std::string& group);
-
-// Reads the value of --at. Returns nothing for "latest".
-Result<std::optional<archive::Second>> parse_restore_time(std::string_view text);
 
 }  // namespace holdfast::sentinel::cli

@@ -9,6 +9,7 @@
 #include "common/base/member_address.h"
 #include "common/base/text.h"
 #include "common/config/registry.h"
+#include "common/fs/shell_path.h"
 #include "sentinel/status/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
@@ -88,11 +89,15 @@ struct OptionRow {
   std::string_view name, value;
   CommandSet commands;
   std::variant<bool Request::*, std::string Request::*, uint16_t Request::*, int64_t Request::*,
-               std::optional<int64_t> Request::*>
+               std::optional<int64_t> Request::*, std::vector<std::string> Request::*, std::set<int> Request::*>
       field;
   std::string_view help;
 
   bool applies_to(Command command) const { return (commands & set_of({command})) != 0; }
+  bool is_repeatable() const {
+    return std::holds_alternative<std::vector<std::string> Request::*>(field) ||
+           std::holds_alternative<std::set<int> Request::*>(field);
+  }
 };
 
 constexpr OptionRow kOptionRows[] = {
@@ -116,10 +121,11 @@ constexpr OptionRow kOptionRows[] = {
     {"--keep-days", "DAYS", set_of({Command::init_archive}), &Request::keep_days,
      "keep this many days (7); 0 keeps everything"},
     {"--json", "", set_of({Command::backup_list}), &Request::json, "print JSON"},
-    {"--at", "TIME", kRestore, &Request::at, "as in '2027-01-03 09:41 +01:00', or @UNIX, or latest"},
+    {"--at", "TIME", kRestore, &Request::at, "'2027-01-03 09:41 +01:00', '10 minutes ago' or latest"},
     {"--before-flush", "", kRestore, &Request::before_flush, "just before the last flush, or the last one up to --at"},
     {"--branch", "ID", kRestore, &Request::branch, "choose among several recordings of that time"},
-    {"--keys", "PATTERN", kRestore, &Request::keys, "restore only the keys that match, as in 'cart:*'"},
+    {"--keys", "PATTERN", kRestore, &Request::keys, "only the keys that match, as in 'cart:*'; repeatable"},
+    {"--db", "NUMBER", kRestore, &Request::databases, "only the keys in this database; repeatable"},
     {"--replace", "", kRestore, &Request::replace, "overwrite the keys that exist"},
     {"--suffix", "TEXT", kRestore, &Request::suffix, "if a key has another value now, add this to its name"},
     {"--renew-ttl", "", kRestore, &Request::renew_ttl, "give keys the time to live that they had then"},
@@ -235,16 +241,23 @@ Result<> set_value(Request& request, const OptionRow& option, std::string_view v
     request.*(*text) = value;
     return {};
   }
+  if (const auto* texts = std::get_if<std::vector<std::string> Request::*>(&option.field)) {
+    (request.*(*texts)).emplace_back(value);
+    return {};
+  }
+  const auto* numbers = std::get_if<std::set<int> Request::*>(&option.field);
   const auto* port = std::get_if<uint16_t Request::*>(&option.field);
   const int64_t limit = port != nullptr ? UINT16_MAX : 1'000'000;
   const auto* may_be_zero = std::get_if<std::optional<int64_t> Request::*>(&option.field);
-  const int64_t least = may_be_zero != nullptr ? 0 : 1;
+  const int64_t least = may_be_zero != nullptr || numbers != nullptr ? 0 : 1;
   const int64_t number = parse_int64(value).value_or(-1);
   if (number < least || number > limit) {
     return fail("{} needs a number from {} to {}, not '{}'.", option.name, least, limit, printable(value));
   }
   if (port != nullptr) {
     request.*(*port) = static_cast<uint16_t>(number);
+  } else if (numbers != nullptr) {
+    (request.*(*numbers)).insert(static_cast<int>(number));
   } else if (may_be_zero != nullptr) {
     request.*(*may_be_zero) = number;
   } else {
@@ -254,6 +267,7 @@ Result<> set_value(Request& request, const OptionRow& option, std::string_view v
 }
 
 Result<> read_arguments(Request& request, const CommandRow& command, std::span<const std::string> words) {
+  std::set<std::string_view> given;
   for (size_t i = 0; i < words.size(); ++i) {
     const std::string_view word = words[i];
     if (!word.starts_with('-')) {
@@ -269,6 +283,8 @@ Result<> read_arguments(Request& request, const CommandRow& command, std::span<c
       request.*(*flag) = true;
       continue;
     }
+    if (!given.insert(name).second && !option->is_repeatable())
+      return fail("{} takes one value, but is given twice.", name);
     std::string_view value = word.substr(std::min(name.size() + 1, word.size()));
     if (name == word && i + 1 < words.size() && !words[i + 1].starts_with("--")) value = words[++i];
     if (auto set = set_value(request, *option, value); !set) return set;
@@ -340,8 +356,9 @@ Result<> check_restore(const Request& request) {
   if (!request.output_aof.empty() && request.renew_ttl) {
     return fail("--output-aof writes the archived expiries. With --renew-ttl, use --output.");
   }
-  if (!request.output_aof.empty() && !request.keys.empty())
-    return fail("--output-aof writes all keys. With --keys, use --output.");
+  if (!request.output_aof.empty() && !(request.keys.empty() && request.databases.empty())) {
+    return fail("--output-aof writes all keys. With --keys or --db, use --output.");
+  }
   return {};
 }
 
@@ -352,6 +369,11 @@ Result<> check_request(const Request& request, const CommandRow& command) {
     if (!request.at.empty()) return fail("Put quotes around a time with spaces, as in: --at '2027-01-03 09:41 +01:00'");
     return fail("{0} does not take the argument '{1}'. See 'holdfast {0} --help'.", command.name,
                 printable(request.operands[most]));
+  }
+  // These paths would be created. Any other one is reported as missing.
+  for (const std::string& path : {request.command == Command::init_archive ? request.location : "", request.directory,
+                                  request.output, request.output_aof}) {
+    if (auto literal = check_no_shell_syntax(path); !literal) return literal;
   }
   if (request.tls_cert.empty() != request.tls_key.empty() || request.tls_cert.empty() != request.tls_ca.empty()) {
     return fail("TLS needs all of --tls-cert, --tls-key and --tls-ca.");

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -52,7 +53,9 @@ struct Request {
   std::optional<int64_t> keep_days;
 
   // These are for backup restore.
-  std::string at, branch, keys, suffix, into, output, output_aof;
+  std::string at, branch, suffix, into, output, output_aof;
+  std::vector<std::string> keys;  // patterns; none: all keys
+  std::set<int> databases;        // none: all of them
   bool before_flush = false, replace = false, renew_ttl = false, ignore_maxmemory = false;
 
   bool has_tls() const { return !tls_cert.empty(); }

@@ -202,4 +202,13 @@ uint64_t keys_in(std::string_view info) {
   return keys;
 }
 
+bool is_selected(std::span<const std::string> patterns, std::string_view key) {
+  const auto matches = [&](const std::string& pattern) { return pattern == "*" || glob_match(pattern, key); };
+  return patterns.empty() || std::ranges::any_of(patterns, matches);
+}
+
+std::string_view scan_pattern(std::span<const std::string> patterns) {
+  return patterns.size() == 1 ? std::string_view(patterns.front()) : "*";
+}
+
 }  // namespace holdfast::sentinel::cli

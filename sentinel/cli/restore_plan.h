@@ -81,4 +81,9 @@ std::string_view info_value(std::string_view info, std::string_view field);
 std::vector<int> databases_in(std::string_view info);
 uint64_t keys_in(std::string_view info);  // of all databases
 
+// Returns whether the key matches one of the patterns of --keys. Without patterns, every key does.
+bool is_selected(std::span<const std::string> patterns, std::string_view key);
+// Returns a pattern for SCAN that matches at least the selected keys.
+std::string_view scan_pattern(std::span<const std::string> patterns);
+
 }  // namespace holdfast::sentinel::cli

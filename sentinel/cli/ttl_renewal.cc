@@ -38,8 +38,7 @@ end
 std::string ttl_renewal_command(archive::Second restored, std::string_view pattern) {
   const std::string second = std::to_string(restored);
   std::string command;
-  resp::Writer(command).command(
-      std::array<std::string_view, 5>{"EVAL", kRenewalScript, "0", second, pattern.empty() ? "*" : pattern});
+  resp::Writer(command).command(std::array<std::string_view, 5>{"EVAL", kRenewalScript, "0", second, pattern});
   return command;
 }
 

@@ -133,7 +133,7 @@ std::string local_time_text(int64_t unix_ms) {
   tm local{};
   std::array<char, 32> text{};
   if (::localtime_r(&seconds, &local) == nullptr) return "";
-  return {text.data(), ::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S", &local)};
+  return {text.data(), ::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S %z", &local)};
 }
 
 std::string shortened(std::string text, size_t width) {

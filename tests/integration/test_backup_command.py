@@ -148,6 +148,7 @@ def test_list_shows_times_that_restore_accepts(command: Command, history: Histor
 
     assert "has no archive" in command.run("list", command.space.folder / "mistyped")
     assert "has no archive" in command.run("verify", command.space.folder / "mistyped", status=1)
+    assert "Only a shell expands" in command.run("list", "~/backups", status=1)
     assert "--group: shop" in command.run("list", history.location, "--group", "cache", status=1)
     assert "needs a zone" in command.run("restore", history.location, "--at", "2027-01-03 09:41", status=64)
     assert "oldest time that can be restored" in command.run("restore", history.location, "--at", "@1", status=1)
@@ -211,6 +212,17 @@ def test_before_a_flushdb_only_that_database_is_copied(command: Command, history
     command.second = history.flushed
     assert "just before the FLUSHDB of database 3" in command.into(target, "--before-flush")
     assert list(target.info("keyspace")) == ["db3"]
+
+
+def test_patterns_and_databases_add_up(command: Command, space: Workspace) -> None:
+    target, options = space.node("target", SOURCE), ("--keys", "cart:*", "--keys", "*:1", "--keys", "else*")
+    assert "no key in database 4 that matches 'cart:*' or '*:1' or 'else*'" in command.into(target, *options, "--db", 4, status=1)
+    assert "Wrote 1 key " in command.restore("--db", 3, "--db", 4, "--output", space.folder / "database.rdb")
+    assert "Wrote 4 keys" in command.restore(*options, "--output", space.folder / "patterns.rdb")
+    command.into(target, *options, "--db", 0)
+    assert sorted(target.pipeline([("KEYS", "*")])[0]) == ["cart:1", "cart:2", "item:1"] and list(target.info("keyspace")) == ["db0"]
+    command.into(target, "--db", 3)
+    assert target.pipeline([("DBSIZE",), ("SELECT", 3), ("GET", "elsewhere")])[::2] == [3, "3"]
 
 
 def test_an_old_flush_needs_its_time_if_a_later_one_may_be_missing(command: Command, history: History, space: Workspace) -> None:
@@ -329,7 +341,7 @@ def test_expired_keys_come_back_with_the_time_to_live_that_they_had(space: Works
     text = command.restore("--output", space.folder / "expired.rdb")
     assert "Wrote 2 keys" in text and "--renew-ttl" in text
 
-    command.into(target, "--renew-ttl")
+    command.into(target, "--renew-ttl", "--keys", "*", "--keys", "cart")  # A key that matches twice is renewed once.
     command.restore("--output", space.subfolder("loaded") / "dump.rdb", "--renew-ttl")
     for server in target, space.node("loaded", SOURCE):
         lasting, fields, _, cart = server.pipeline([("TTL", "lasting"), ("HTTL", "hash", "FIELDS", 2, "a", "b"), ("SELECT", 5), ("TTL", "cart")])

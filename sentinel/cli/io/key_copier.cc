@@ -39,9 +39,9 @@ Result<> KeyCopier::run(ProgressLine& progress, uint64_t expected) {
   for (const int database : *databases) {
     if (!settings_.databases.empty() && !settings_.databases.contains(database)) continue;
     database_ = database;
-    if (auto scanned = source_.scan(database, settings_.pattern, visit); !scanned) return scanned;
+    if (auto scanned = source_.scan(database, settings_.patterns, visit); !scanned) return scanned;
   }
-  return !settings_.databases.empty() || !settings_.pattern.empty() ? Result<>() : copy_libraries();
+  return !settings_.databases.empty() || !settings_.patterns.empty() ? Result<>() : copy_libraries();
 }
 
 // Repeats its work for the keys that an application has created between the lookup and the RESTORE.

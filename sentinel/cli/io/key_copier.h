@@ -14,8 +14,8 @@
 namespace holdfast::sentinel::cli {
 
 struct CopySettings {
-  std::set<int> databases;  // none: all of them
-  std::string pattern;      // "": all keys
+  std::set<int> databases;            // none: all of them
+  std::vector<std::string> patterns;  // none: all keys
   OnConflict conflict = OnConflict::keep;
   std::string suffix;
   bool writes = false;

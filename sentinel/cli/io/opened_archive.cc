@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "common/fs/file_system.h"
+#include "common/fs/shell_path.h"
 #include "common/page/words.h"
 #include "sentinel/cli/archive_plan.h"
 #include "sentinel/cli/io/host.h"
@@ -63,6 +64,8 @@ Result<> OpenedArchive::list_again() {
   const auto files = store->list();
   if (auto going = check_interruption(); !going) return going;
   if (!files) return fail("Cannot list {}: {}", printable(place.location), printable(files.error().text));
+  // An archive that an earlier release has written to such a location must stay readable.
+  if (auto literal = check_no_shell_syntax(place.location); files->empty() && !literal) return literal;
   const auto group = archived_group(archive::Catalog(*files), place);
   if (!group) return std::unexpected(group.error());
   place.group = *group;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 
 #include "common/base/text.h"
 #include "common/fs/file_system.h"
@@ -14,6 +15,7 @@
 #include "sentinel/cli/io/opened_archive.h"
 #include "sentinel/cli/io/restore_files.h"
 #include "sentinel/cli/restore_moment.h"
+#include "sentinel/cli/restore_time.h"
 #include "sentinel/cli/ttl_renewal.h"
 #include "sentinel/status/terminal_text.h"
 
@@ -116,7 +118,7 @@ void Restore::describe_moment() const {
 Result<> Restore::renew_ttls(const std::string& directory) const {
   const auto file = PosixFileSystem().open(join_path(directory, archive::kIncrementalFile), FileSystem::Mode::append);
   if (!file) return std::unexpected(file.error());
-  return (*file)->append(ttl_renewal_command(retrieved_.time, request_.keys));
+  return (*file)->append(ttl_renewal_command(retrieved_.time, scan_pattern(request_.keys)));
 }
 
 Result<> Restore::load() {
@@ -169,10 +171,10 @@ Result<> Restore::to_aof() {
 Result<> Restore::drop_other_keys() {
   const auto databases = node_.databases();
   if (!databases) return std::unexpected(databases.error());
-  const auto drop = [&](const Replies& keys) -> Result<> {
+  const auto drop = [&](bool whole_database, const Replies& keys) -> Result<> {
     CommandBatch commands;
     for (const resp::Reply& key : keys) {
-      if (!request_.keys.empty() && !glob_match(request_.keys, key.text)) commands.add({"UNLINK", key.text});
+      if (whole_database || !is_selected(request_.keys, key.text)) commands.add({"UNLINK", key.text});
     }
     const auto replies = node_.exchange(commands);
     if (!replies) return std::unexpected(replies.error());
@@ -181,9 +183,10 @@ Result<> Restore::drop_other_keys() {
     return fail("The temporary node cannot remove the other keys: {}", printable(refused->text));
   };
   for (const int database : *databases) {
-    if (auto scanned = node_.scan(database, "", drop); !scanned) return scanned;
+    const bool unwanted = !request_.databases.empty() && !request_.databases.contains(database);
+    if (auto scanned = node_.scan(database, {}, std::bind_front(drop, unwanted)); !scanned) return scanned;
   }
-  return request_.keys.empty() ? Result<>() : node_.run({"FUNCTION", "FLUSH"});
+  return request_.keys.empty() && request_.databases.empty() ? Result<>() : node_.run({"FUNCTION", "FLUSH"});
 }
 
 Result<> Restore::to_rdb() {
@@ -216,8 +219,8 @@ Result<> Restore::to_server() {
     if (auto set = node_.run({"CONFIG", "SET", "rdb-dialect", "valkey"}); !set) return set;
   }
   const OnConflict otherwise = request_.suffix.empty() ? OnConflict::keep : OnConflict::suffix;
-  CopySettings settings{retrieved_.flushed_databases, request_.keys, request_.replace ? OnConflict::replace : otherwise,
-                        request_.suffix};
+  CopySettings settings{request_.databases.empty() ? retrieved_.flushed_databases : request_.databases, request_.keys,
+                        request_.replace ? OnConflict::replace : otherwise, request_.suffix};
   KeyCopier preview(node_, *target, settings);
   Result<> outcome = target->reconnect();  // It may have closed the idle connection.
   if (outcome) outcome = preview.run(progress_, 0);
@@ -231,9 +234,11 @@ Result<> Restore::to_server() {
                        : keys.result_text("key") + libraries.result_text("function library"));
   const bool some_expired = mention_expired_keys();
   if (keys.total() + libraries.total() == 0) {
-    return fail("The archive has no key{} at that time{}. Nothing was changed.",
-                request_.keys.empty() ? "" : fmt::format(" that matches '{}'", printable(request_.keys)),
-                some_expired ? ", unless it has expired since" : "");
+    return fail(
+        "The archive has no key{}{} at that time{}. Nothing was changed.",
+        request_.databases.empty() ? "" : fmt::format(" in database {}", fmt::join(request_.databases, " or ")),
+        request_.keys.empty() ? "" : printable(fmt::format(" that matches '{}'", fmt::join(request_.keys, "' or '"))),
+        some_expired ? ", unless it has expired since" : "");
   }
   if (keys.count(KeyFate::keep) > 0) {
     say("To restore the keys that exist too, add --replace, or --suffix :restored to put them beside the live ones.");
@@ -289,7 +294,7 @@ Result<int> backup_restore_command(const Request& request) {
   const archive::Second started = current_second();
   archive::Moment moment{.before_flush = request.before_flush, .branch = to_lower(request.branch)};
   if (!request.at.empty()) {
-    const auto at = parse_restore_time(request.at);
+    const auto at = parse_restore_time(request.at, started);
     if (!at) {
       complain(at.error().text);
       return kUsageError;

@@ -152,15 +152,17 @@ Result<std::vector<int>> TemporaryNode::databases() {
   return databases_in(info->text);
 }
 
-Result<> TemporaryNode::scan(int database, std::string_view pattern, const KeysVisitor& visit) {
+Result<> TemporaryNode::scan(int database, std::span<const std::string> patterns, const KeysVisitor& visit) {
   if (auto selected = run({"SELECT", std::to_string(database)}); !selected) return selected;
   std::string cursor = "0";
   do {
     if (auto going = check_interruption(); !going) return going;
-    const auto page = ask({"SCAN", cursor, "MATCH", pattern.empty() ? "*" : pattern, "COUNT", kKeysPerScan});
+    auto page = ask({"SCAN", cursor, "MATCH", scan_pattern(patterns), "COUNT", kKeysPerScan});
     if (!page) return std::unexpected(page.error());
     cursor = page->items.at(0).text;
-    if (auto visited = visit(page->items.at(1).items); !visited) return visited;
+    Replies& keys = page->items.at(1).items;
+    std::erase_if(keys, [&](const resp::Reply& key) { return !is_selected(patterns, key.text); });
+    if (auto visited = visit(keys); !visited) return visited;
   } while (cursor != "0");
   return {};
 }

@@ -7,6 +7,7 @@
 #include <functional>
 #include <initializer_list>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,7 +41,7 @@ class TemporaryNode {
   Result<std::vector<int>> databases();  // those that have keys
   // Selects the database, and passes the keys that match to `visit`, several hundred at a time.
   using KeysVisitor = std::function<Result<>(const Replies& keys)>;
-  Result<> scan(int database, std::string_view pattern, const KeysVisitor& visit);
+  Result<> scan(int database, std::span<const std::string> patterns, const KeysVisitor& visit);
 
   std::string last_log_lines() const;
 

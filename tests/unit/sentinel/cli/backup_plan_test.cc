@@ -6,43 +6,12 @@
 namespace holdfast::sentinel::cli {
 namespace {
 
-using archive::Second;
 using testing::HasSubstr;
 
-constexpr Second kThirdOfJanuary = 1'798'965'660;  // 2027-01-03 08:41:00 UTC
+constexpr archive::Second kThirdOfJanuary = 1'798'965'660;  // 2027-01-03 08:41:00 UTC
 
 Service archiver_with(std::string_view config) {
   return {.role = Role::archive, .directory = "/var/lib/a", .config = ConfigText(config)};
-}
-
-TEST(CliBackupPlan, ReadsTheTimesThatPeopleTypeAndThatTheListShows) {
-  for (const std::string& text : std::vector<std::string>{
-           "2027-01-03 09:41 +01:00", "2027-01-03T08:41:00Z", "2027-01-03t08:41z", "2027-1-3 8:41 utc", "@1798965660",
-           "2027-01-03 09:41:00 +0100", "2027-01-03 09:41:00.987+01", "2027-01-03 09:41 UTC+1",
-           " 2027-01-03  14:11 +0530 ", "2027-01-02 23:11 -09:30", archive::time_text(kThirdOfJanuary)}) {
-    EXPECT_EQ(parse_restore_time(text).value_or(0), kThirdOfJanuary) << text;
-  }
-  EXPECT_EQ(parse_restore_time("latest").value(), std::nullopt);
-}
-
-TEST(CliBackupPlan, RefusesATimeThatIsAmbiguousOrDoesNotExist) {
-  for (const auto& [text, message] : std::initializer_list<std::pair<const char*, const char*>>{
-           {"2027-01-03 09:41", "needs a zone, as in '2027-01-03 09:41 UTC'"},
-           {"2027-01-03 09:41 CST", "must be UTC, or an offset"},
-           {"2027-01-03 09:41 +15:00", "must be UTC, or an offset"},
-           {"2027-01-03 09:41 +01:00 x", "must be UTC, or an offset"},
-           {"2027-01-03 09:41 pm UTC", "must be UTC, or an offset"},
-           {"2027-02-29 09:41 UTC", "is not a time"},
-           {"2027-01-03 24:00 UTC", "is not a time"},
-           {"2027-01-03", "is not a time"},
-           {"09:41 UTC", "is not a time"},
-           {"\x1b[2J", "'\\x1b[2J' is not a time"},
-           {"1798965660", "--at @1798965660"},
-           {"@1798965660000", "whole seconds"},
-           {"@-1", "whole seconds"}}) {
-    const auto parsed = parse_restore_time(text);
-    EXPECT_THAT(parsed ? "" : parsed.error().text, HasSubstr(message)) << text;
-  }
 }
 
 TEST(CliBackupPlan, TakesWhatIsNotGivenFromThisHostsArchiver) {

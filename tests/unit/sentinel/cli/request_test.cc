@@ -36,6 +36,30 @@ TEST(CliRequest, SeparatesTheLocationFromTheMembers) {
   EXPECT_EQ(parsed("backup verify /mnt").value().location, "/mnt");
 }
 
+TEST(CliRequest, ARepeatedOptionAddsUpOrIsRefused) {
+  const Request request = parsed("backup restore --before-flush --keys a* --db 0 --keys=b* --db 3 --yes --yes").value();
+  EXPECT_THAT(request.keys, testing::ElementsAre("a*", "b*"));
+  EXPECT_THAT(request.databases, testing::ElementsAre(0, 3));
+  for (const char* line : {"backup restore --at @1 --at @2", "backup restore --before-flush --into a --into=b",
+                           "status --group a --group b", "dev --port 7000 --port 8000", "top --count 1 --count 2",
+                           "init archive /mnt db1 --keep-days 0 --keep-days 7"}) {
+    EXPECT_THAT(usage_error(line), HasSubstr("takes one value, but is given twice")) << line;
+  }
+  EXPECT_THAT(usage_error("backup restore --before-flush --db 1 --output-aof b"), HasSubstr("writes all keys"));
+}
+
+TEST(CliRequest, CreatesNoPathThatAShellShouldHaveExpanded) {
+  for (const char* line : {"init archive ~/backups db1", "init archive $HOME/backups db1", "init archive sftp:~/b db1",
+                           "init archive store:backups/${HOSTNAME} db1", "dev --dir=~",
+                           "backup restore --before-flush --output=~bob/x.rdb",
+                           "backup restore --before-flush --output-aof /srv/$(hostname)"}) {
+    EXPECT_THAT(usage_error(line), HasSubstr("Only a shell expands")) << line;
+  }
+  for (const char* line : {"init archive smb:share$/shop~1 db1", "dev --dir ./~", "backup list ~/backups"}) {
+    EXPECT_EQ(usage_error(line), "") << line;
+  }
+}
+
 TEST(CliRequest, SuggestsWhatWasMeant) {
   EXPECT_THAT(usage_error("stauts"), HasSubstr("Did you mean 'holdfast status'?"));
   EXPECT_THAT(usage_error("switch"), HasSubstr("Did you mean 'holdfast switchover'?"));
