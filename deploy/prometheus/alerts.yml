@@ -3,6 +3,10 @@
 # A dead process exports nothing, so some rules use the sentinels' view of it (holdfast_instance_up). The scrape job may have
 # any name. If it starts with "holdfast", targets are checked from the first scrape; otherwise once they have responded.
 #
+# Several groups may have the same name, and one must never silence another's alerts. So the rules combine a group's processes by
+# dropping only the labels of a single process, and keep the job and all labels that you add. Where those are equal too, the
+# primary's address tells the sentinels of two groups apart, and the replication ID their nodes.
+#
 # To check this file: promtool check rules; promtool test rules *_test.yml
 groups:
   - name: holdfast
@@ -10,6 +14,12 @@ groups:
       # Records redis_up as redis_exporter does, so that existing rules (redis_up == 0) detect a dead process.
       - record: redis_up
         expr: up{job=~"holdfast.*"} == 0 or (up == 0 and on (job, instance) count_over_time(holdfast_build_info[1d]))
+
+      # These are 1 for each sentinel and node, with the label that distinguishes its group from others of the same name.
+      - record: holdfast:sentinel_group
+        expr: group without (master_status) (redis_sentinel_master_status)
+      - record: holdfast:node_group
+        expr: topk by (job, instance) (1, group by (job, instance, master_replid) (redis_instance_info))
 
       - alert: HoldfastProcessDown
         expr: up{job=~"holdfast.*"} == 0 or (up == 0 and on (job, instance) count_over_time(holdfast_build_info[1d]))
@@ -21,7 +31,11 @@ groups:
 
       - alert: HoldfastNoPrimary
         # This metric drops as soon as the primary stops responding, before the sentinels mark it as down.
-        expr: max by (master_name) (holdfast_group_writable) == 0
+        expr: >
+          max without (instance, host, node, pod) (
+            holdfast_group_writable * ignoring (master_address) group_left (master_address) holdfast:sentinel_group
+            or ignoring (master_address) holdfast_group_writable
+          ) == 0
         for: 10s
         labels: {severity: critical}
         annotations:
@@ -29,14 +43,14 @@ groups:
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastnoprimary"
 
       - alert: HoldfastDataWait
-        expr: max by (master_name) (holdfast_data_wait) == 1
+        expr: max without (instance, host, node, pod) (holdfast_data_wait) == 1
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.master_name }} has no primary: the failover is waiting for an unreachable node with newer data"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastdatawait"
 
       - alert: HoldfastInstanceDown
-        expr: max by (master_name, instance_address) (holdfast_instance_up) == 0
+        expr: max without (instance, host, node, pod, kind) (holdfast_instance_up) == 0
         for: 15s
         labels: {severity: critical}
         annotations:
@@ -45,8 +59,8 @@ groups:
 
       - alert: HoldfastOneWayCut
         expr: >
-          max by (master_name, instance_address) (holdfast_instance_up) == 1
-          and min by (master_name, instance_address) (holdfast_instance_up) == 0
+          max without (instance, host, node, pod, kind) (holdfast_instance_up) == 1
+          and min without (instance, host, node, pod, kind) (holdfast_instance_up) == 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -54,25 +68,34 @@ groups:
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastonewaycut"
 
       - alert: HoldfastNoQuorum
-        expr: min by (master_name) (redis_sentinel_master_ckquorum_status) == 0
+        expr: min without (instance, host, node, pod, message) (redis_sentinel_master_ckquorum_status) == 0
         for: 15s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.master_name }} may be unable to fail over: a sentinel cannot reach a quorum or a majority"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastnoquorum"
 
+      - record: holdfast:recent_failovers
+        expr: >
+          sum without (instance, host, node, pod, trigger) (
+            increase(holdfast_failovers_total[10m]) * ignoring (master_address, trigger, result) group_left (master_address) holdfast:sentinel_group
+            or ignoring (master_address) increase(holdfast_failovers_total[10m])
+          )
+
       - alert: HoldfastFailover
-        expr: sum by (master_name) (increase(holdfast_failovers_total{result=~"success|timeout"}[10m])) > 0
+        expr: sum without (master_address, result) (holdfast:recent_failovers{result=~"success|timeout"}) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.master_name }} was failed over"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastfailover"
 
-      # A sentinel that lost the election, or was superseded by another one, does not count as a failure.
+      # A sentinel that lost the election, or was superseded by another one, does not count as a failure. One that is gone
+      # has no address of a primary, so the last line compares it with its namesakes.
       - alert: HoldfastFailoversFail
         expr: >
-          sum by (master_name) (increase(holdfast_failovers_total{result!~"success|timeout|superseded"}[10m])) > 0
-          unless sum by (master_name) (increase(holdfast_failovers_total{result=~"success|timeout"}[10m])) > 0
+          sum without (result) (holdfast:recent_failovers{result!~"success|timeout|superseded"}) > 0
+          unless sum without (result) (holdfast:recent_failovers{result=~"success|timeout"}) > 0
+          unless sum without (result, master_address) (holdfast:recent_failovers{result=~"success|timeout"}) > 0
         labels: {severity: critical}
         annotations:
           summary: "A failover of {{ $labels.master_name }} ended without a new primary"
@@ -80,14 +103,14 @@ groups:
 
       # A busy period is often shorter than the scrape interval, so one sample is enough.
       - alert: HoldfastPrimaryBusy
-        expr: max by (master_name, instance_address) (max_over_time(holdfast_instance_busy_seconds{kind="primary"}[5m])) > 1
+        expr: max without (instance, host, node, pod, kind) (max_over_time(holdfast_instance_busy_seconds{kind="primary"}[5m])) > 1
         labels: {severity: warning}
         annotations:
           summary: "A slow command on {{ $labels.instance_address }} blocked the clients of {{ $labels.master_name }}"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastprimarybusy"
 
       - alert: HoldfastNodeSick
-        expr: max by (master_name, instance_address, cause) (holdfast_sick_write_wait_seconds)
+        expr: max without (instance, host, node, pod) (holdfast_sick_write_wait_seconds)
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -95,7 +118,7 @@ groups:
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastnodesick"
 
       - alert: HoldfastConfigDiffers
-        expr: max by (master_name, instance_address, setting) (holdfast_config_differs) == 1
+        expr: max without (instance, host, node, pod) (holdfast_config_differs) == 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -135,7 +158,7 @@ groups:
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastclusterdown"
 
       - alert: HoldfastShardWithoutReplica
-        expr: max(holdfast_cluster_shards_without_replica) > 0
+        expr: max without (instance, host, node, pod) (holdfast_cluster_shards_without_replica) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -185,7 +208,7 @@ groups:
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastreplicalinkdown"
 
       - alert: HoldfastNoReplica
-        expr: max by (master_name) (redis_sentinel_master_ok_slaves) == 0
+        expr: max without (instance, host, node, pod) (redis_sentinel_master_ok_slaves) == 0
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -223,7 +246,7 @@ groups:
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfaststrictmodedegraded"
 
       - alert: HoldfastWritesPossiblyLost
-        expr: max by (master_name) (holdfast_strict_possible_loss_timestamp_seconds > 0) > time() - 3600
+        expr: max without (instance, host, node, pod) (holdfast_strict_possible_loss_timestamp_seconds > 0) > time() - 3600
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.master_name }} has recovered from a crash of several nodes, and may have lost its last writes"
@@ -249,18 +272,25 @@ groups:
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastmemorypressure"
 
       # A node has these series only after holdfast-backup has reported to it, and loses them when it restarts. So the rules
-      # look back for a week, and take the newest report of any node in a joined group.
+      # look back for a week, and take the newest report of any node in a joined group. They do so once for the group's name,
+      # which includes nodes that are gone, and once for each replication ID. The longer list of labels covers replaced pods.
       - record: holdfast:backup_last_success_timestamp_seconds
         expr: >
-          max by (master_name) (last_over_time(holdfast_backup_last_success_timestamp_seconds{master_name!=""}[7d]))
-          or max by (instance) (last_over_time(holdfast_backup_last_success_timestamp_seconds{master_name=""}[7d]))
+          max without (instance, host, node, pod, controller_revision_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index) (
+            last_over_time(holdfast_backup_last_success_timestamp_seconds{master_name!=""}[7d])
+            or last_over_time(holdfast_backup_last_success_timestamp_seconds{master_name!=""}[7d]) * on (job, instance) group_left (master_replid) holdfast:node_group
+          )
+          or last_over_time(holdfast_backup_last_success_timestamp_seconds{master_name=""}[7d])
       - record: holdfast:backup_last_failure_timestamp_seconds
         expr: >
-          max by (master_name) (last_over_time(holdfast_backup_last_failure_timestamp_seconds{master_name!=""}[7d]))
-          or max by (instance) (last_over_time(holdfast_backup_last_failure_timestamp_seconds{master_name=""}[7d]))
+          max without (instance, host, node, pod, controller_revision_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index) (
+            last_over_time(holdfast_backup_last_failure_timestamp_seconds{master_name!=""}[7d])
+            or last_over_time(holdfast_backup_last_failure_timestamp_seconds{master_name!=""}[7d]) * on (job, instance) group_left (master_replid) holdfast:node_group
+          )
+          or last_over_time(holdfast_backup_last_failure_timestamp_seconds{master_name=""}[7d])
 
       - alert: HoldfastBackupFailed
-        expr: holdfast:backup_last_failure_timestamp_seconds > holdfast:backup_last_success_timestamp_seconds
+        expr: max without (master_replid) (holdfast:backup_last_failure_timestamp_seconds > holdfast:backup_last_success_timestamp_seconds)
         labels: {severity: warning}
         annotations:
           summary: "The last backup of {{ or $labels.master_name $labels.instance }} has failed"
@@ -268,7 +298,7 @@ groups:
 
       # The limit allows for a daily schedule.
       - alert: HoldfastBackupOverdue
-        expr: time() - (holdfast:backup_last_success_timestamp_seconds > 0) > 26 * 3600
+        expr: max without (master_replid) (time() - (holdfast:backup_last_success_timestamp_seconds > 0)) > 26 * 3600
         labels: {severity: warning}
         annotations:
           summary: "The newest backup of {{ or $labels.master_name $labels.instance }} is {{ $value | humanizeDuration }} old"
@@ -277,28 +307,29 @@ groups:
       # The archiver reports to the nodes, which still show its last report when it is dead. A node without group-name counts
       # only while it is up, because it misses the reports otherwise. Redis and Valkey take no reports, so the archiver's own
       # metric counts too, for as long as it is a scrape target. A time in the future would hide a dead archiver, so it counts as 0.
+      - record: holdfast:node_archived_until_timestamp_seconds
+        expr: >
+          last_over_time(holdfast_backup_archived_until_timestamp_seconds[7d]) <= time() + 60
+          or 0 * last_over_time(holdfast_backup_archived_until_timestamp_seconds[7d])
       - record: holdfast:backup_archived_until_timestamp_seconds
         expr: >
-          max by (master_name) (
-            last_over_time(holdfast_backup_archived_until_timestamp_seconds{master_name!=""}[7d]) <= time() + 60
-            or 0 * last_over_time(holdfast_backup_archived_until_timestamp_seconds{master_name!=""}[7d])
+          max without (instance, host, node, pod, controller_revision_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index) (
+            holdfast:node_archived_until_timestamp_seconds{master_name!=""}
+            or holdfast:node_archived_until_timestamp_seconds{master_name!=""} * on (job, instance) group_left (master_replid) holdfast:node_group
           )
-          or on (master_name) (
-            max by (instance) (
-              last_over_time(holdfast_backup_archived_until_timestamp_seconds{master_name=""}[7d]) <= time() + 60
-              or 0 * last_over_time(holdfast_backup_archived_until_timestamp_seconds{master_name=""}[7d])
-            ) and on (instance) up == 1
-            or max by (master_name, instance) (
-              (last_over_time(holdfast_archive_newest_timestamp_seconds[7d]) <= time() + 60 or 0 * last_over_time(holdfast_archive_newest_timestamp_seconds[7d]))
-              and on (job, instance) up
-            )
+          or (holdfast:node_archived_until_timestamp_seconds{master_name=""} and on (job, instance) up == 1)
+          or (
+            (last_over_time(holdfast_archive_newest_timestamp_seconds[7d]) <= time() + 60 or 0 * last_over_time(holdfast_archive_newest_timestamp_seconds[7d]))
+            and on (job, instance) up
           )
 
       # The value is 0 until the first upload, and -1 after REPLCONF BACKUP NONE.
       - alert: HoldfastArchiveStale
         expr: >
-          time() - (holdfast:backup_archived_until_timestamp_seconds > 0) > 15 * 60
-          or (holdfast:backup_archived_until_timestamp_seconds == 0 and holdfast:backup_archived_until_timestamp_seconds offset 15m == 0)
+          max without (master_replid) (
+            time() - (holdfast:backup_archived_until_timestamp_seconds > 0) > 15 * 60
+            or (holdfast:backup_archived_until_timestamp_seconds == 0 and holdfast:backup_archived_until_timestamp_seconds offset 15m == 0)
+          )
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -10,7 +10,8 @@ tests:
       # The archiver dies, and then the node restarts.
       - series: 'holdfast_backup_archived_until_timestamp_seconds{instance="a1", master_name="dead"}'
         values: "_ 60x3 stale"
-      # One node misses the reports, and a second archiver is behind. Neither matters while the group's archive is current.
+      # One node misses the reports, which does not matter. A scraped archiver that is behind does, because it may archive a
+      # Redis group of the same name.
       - series: 'holdfast_backup_archived_until_timestamp_seconds{instance="b1", master_name="current"}'
         values: "_ 60x30"
       - series: 'holdfast_backup_archived_until_timestamp_seconds{instance="b2", master_name="current"}'
@@ -41,6 +42,10 @@ tests:
           - exp_labels: {severity: warning, master_name: dead}
             exp_annotations:
               summary: "The archive of dead is 19m 0s behind"
+              runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastarchivestale"
+          - exp_labels: {severity: warning, job: holdfast, instance: b3, master_name: current}
+            exp_annotations:
+              summary: "The archive of current is 19m 0s behind"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastarchivestale"
           - exp_labels: {severity: warning, instance: d1}
             exp_annotations:
@@ -85,7 +90,7 @@ tests:
       - eval_time: 20m
         alertname: HoldfastArchiveStale
         exp_alerts:
-          - exp_labels: {severity: warning, instance: r1}
+          - exp_labels: {severity: warning, job: holdfast, instance: r1}
             exp_annotations:
               summary: "The archive of r1 is 19m 0s behind"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastarchivestale"
@@ -114,7 +119,7 @@ tests:
             exp_annotations:
               summary: "The archive of dead is 19m 0s behind"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastarchivestale"
-          - exp_labels: {severity: warning, instance: r1}
+          - exp_labels: {severity: warning, job: holdfast, instance: r1}
             exp_annotations:
               summary: "The archive of r1 is still empty, or dated in the future"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastarchivestale"
