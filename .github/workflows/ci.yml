@@ -41,7 +41,7 @@ jobs:
           fetch-depth: 0 # The previous release is built from the history.
           persist-credentials: false
 
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
