@@ -101,6 +101,9 @@ int check_config(node::NodeOptions& options, config::Registry& registry, const c
   if (auto role = node::RoleFile(fs, options).recall(); !role.warning.empty()) {
     report.warnings.push_back({.reason = std::move(role.warning)});
   }
+  log::set_level(log::Level::nothing);  // what a start would tell is not asked for
+  node::FileClaims claims(fs, options, registry, sources, config_file);
+  claims.preview();
   std::ranges::for_each(node::check_cluster(options), add);
   std::ranges::for_each(node::check_site_options(options), add);
   std::ranges::for_each(node::check_nodes_file(options, fs), add);
@@ -109,8 +112,7 @@ int check_config(node::NodeOptions& options, config::Registry& registry, const c
   check("logfile", config::check_log(options, fs));
   std::ranges::for_each(config::check_listening(options, fs), add);
   std::ranges::for_each(config::unreadable_by_service(config_file, registry), add);
-  log::set_level(log::Level::nothing);  // what a start would tell is not asked for
-  std::ranges::for_each(node::NodeServer(options, registry, config_file).check_access(), add);
+  std::ranges::for_each(node::NodeServer(options, registry, config_file, claims).check_access(), add);
   config::add_later(report, std::move(found), sources, registry, fs);
   fmt::print("{}", config::check_report(report, config_file));
   return report.ok() ? 0 : 1;
@@ -168,7 +170,13 @@ int serve(node::NodeOptions& options, config::Registry& registry, const std::str
   }
   // This comes before anything needs descriptors.
   options.maxclients = process::fit_open_files(options.maxclients, options.io_threads.open_files());
-  const auto ended = node::NodeServer(options, registry, config_file).run();
+  node::FileClaims claims(kernel_files, options, registry, options.others, config_file);
+  auto ended = claims.start();
+  if (ended) {
+    ended = node::NodeServer(options, registry, config_file, claims).run();
+  } else {
+    log::warning("Can't start: {}", ended.error().text);
+  }
   return ended ? 0 : config::exit_code_for(ended.error());
 }
 

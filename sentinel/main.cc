@@ -12,6 +12,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <filesystem>
 #include <memory>
 #include <optional>
 #include <span>
@@ -373,7 +374,10 @@ int run(Configuration& configuration, const config::CommandLine& line) {
 }
 
 Result<> check_writable(const SentinelOptions& options, const std::string& config_file) {
-  if (!options.state_dir.empty() || ::access(config_file.c_str(), W_OK) == 0) return {};
+  if (!options.state_dir.empty()) return {};
+  if (std::error_code error; std::filesystem::is_other(config_file, error))
+    return fail("Sentinel config file {} is not a regular file, so it cannot hold the state. Exiting...", config_file);
+  if (::access(config_file.c_str(), W_OK) == 0) return {};
   return fail("Sentinel config file {} is not writable: {}. Exiting...", config_file, std::strerror(errno));
 }
 

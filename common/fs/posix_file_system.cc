@@ -157,6 +157,13 @@ void take_rights(int fd, const std::string& path, const struct stat& model) {
   if (size > 0) (void)::fsetxattr(fd, "system.posix_acl_access", list, static_cast<size_t>(size), 0);
 }
 
+// A device or a pipe may be given as a config file, and must be neither replaced nor overwritten.
+Result<> check_not_special(const std::string& path) {
+  struct stat status{};
+  if (::stat(path.c_str(), &status) != 0 || S_ISREG(status.st_mode) || S_ISDIR(status.st_mode)) return {};
+  return fail("{} is not a regular file", path);
+}
+
 Result<> check(int result, const std::string& path) {
   if (result != 0) return fail_errno(errno, path);
   return {};
@@ -178,6 +185,7 @@ Result<std::unique_ptr<File>> PosixFileSystem::open(const std::string& path, Mod
       flags |= O_RDWR | O_CREAT | O_TRUNC | O_APPEND;
       break;
     case Mode::update:
+      if (auto regular = check_not_special(path); !regular) return std::unexpected(regular.error());
       flags |= O_RDWR | O_CREAT;
       break;
   }
@@ -199,6 +207,7 @@ Result<std::unique_ptr<File>> PosixFileSystem::open(const std::string& path, Mod
 
 Result<> PosixFileSystem::rename(const std::string& from, const std::string& to) {
   const ExpectedWait wait(ExpectedWait::For::disk);
+  if (auto regular = check_not_special(to); !regular) return regular;
   struct stat status{};
   if (::lstat(to.c_str(), &status) != 0 || !S_ISLNK(status.st_mode)) {
     return check(::rename(from.c_str(), to.c_str()), to);

@@ -61,14 +61,14 @@ bool report_last_write(Node& node, RoleMachine& role, std::string_view notice) {
 
 }  // namespace
 
-NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::string config_file)
+NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::string config_file, FileClaims& claims)
     : options_(options),
       registry_(registry),
       config_file_(config_file),
       random_(system_random()),
       tls_(io_),
-      config_(fs_, registry, options, config_file),
-      persistence_(io_, fs_, clock_, options),
+      config_(fs_, registry, options, config_file, claims),
+      persistence_(io_, fs_, clock_, options, claims),
       process_(io_, clock_, options, config_file, new_run_id()),
       replication_host_(io_),
       replication_(io_, clock_, random_, fs_, replication_host_),
@@ -174,9 +174,9 @@ void NodeServer::tune_process() {
 }
 
 Result<> NodeServer::run() {
-  if (auto claimed = persistence_.claim_first_files(); !claimed) {
-    log::warning("Can't start: {}", claimed.error().text);
-    return claimed;
+  if (auto usable = persistence_.check_first_files(); !usable) {
+    log::warning("Can't start: {}", usable.error().text);
+    return usable;
   }
   adopt_state_files(fs_, options_);
   config_.recall_role();

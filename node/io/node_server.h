@@ -50,8 +50,9 @@ namespace holdfast::node {
 
 class NodeServer {
  public:
-  // `options` must be loaded and bound to the registry. `config_file` is empty if there is none.
-  NodeServer(NodeOptions& options, config::Registry& registry, std::string config_file);
+  // `options` must be loaded and bound to the registry. `config_file` is empty if there is none. `claims` must have
+  // chosen the file names.
+  NodeServer(NodeOptions& options, config::Registry& registry, std::string config_file, FileClaims& claims);
 
   // Listens, loads the data set and serves until a shutdown. After an error, which is logged, the process must end with
   // exit status 1.

@@ -178,7 +178,7 @@ def test_nobody_takes_a_folder_that_the_log_has_not_left(space):
     node.client().config_set("dir", str(space.subfolder("other")))
     node.client().set("key", "1")
     time.sleep(0.5)  # claims are given up a few times a second
-    second = space.node("second", PLAIN + f"dir {node.folder}\n", "--dir", node.folder, wait=False)
+    second = space.node("second", PLAIN + "appenddirname appendonlydir\n", "--dir", node.folder, wait=False)
     assert second.wait_exit() == 1
     assert "belongs to another node" in second.log()
 

@@ -4,13 +4,14 @@ import contextlib
 import os
 import re
 import socket
+import stat
 import subprocess
 
 import pytest
 import redis
 
 from differential import Bare
-from harness import free_port, poll
+from harness import free_port, poll, redis_cli
 
 SECRET = "teapot"
 
@@ -208,12 +209,31 @@ def test_a_node_of_a_cluster_is_told_what_it_will_lack(space, line, doubt):
 
 
 @pytest.mark.ours
+@pytest.mark.skipif(os.getuid() != 0, reason="only root makes device nodes")
+@pytest.mark.parametrize("linked", [False, True])
+def test_only_a_regular_file_is_rewritten(space, linked):
+    conf = device = space.folder / "device"
+    os.mknod(device, stat.S_IFCHR | 0o666, os.makedev(1, 3))  # it behaves like the null device
+    if linked:
+        conf = space.folder / "link.conf"
+        conf.symlink_to(device)
+    port = free_port()
+    node = space.run("node", [space.binary("node"), conf, "--port", port, "--save", ""])
+    node.wait_log("Ready to accept connections")
+    assert "is not a regular file" in redis_cli(port, "CONFIG", "REWRITE")
+    sentinel = space.run("sentinel", [space.binary("sentinel"), conf, "--port", free_port()])
+    assert sentinel.wait_exit() != 0 and "is not a regular file" in sentinel.log()
+    assert device.is_char_device() and conf.is_symlink() == linked
+
+
+@pytest.mark.ours
 def test_checks_look_at_a_clusters_file_and_port(space):
     ports = {"first": free_port(), "second": free_port()}
     bus = free_port()
     for name, port in ports.items():
         (space.folder / f"{name}.conf").write_text(
-            f"port {port}\nbind 127.0.0.1\ndir {space.folder}\ncluster-enabled yes\ncluster-port {bus}\n")
+            f"port {port}\nbind 127.0.0.1\ndir {space.folder}\ncluster-enabled yes\ncluster-port {bus}\n"
+            "cluster-config-file nodes.conf\n")
 
     def config(name):
         return check_config(space, "node", space.folder / f"{name}.conf")

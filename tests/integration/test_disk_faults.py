@@ -416,12 +416,12 @@ def test_data_behind_a_link_that_cannot_be_followed_is_not_taken_for_none(space,
     link.rename(other_disk / link.name)
     link.symlink_to(other_disk / link.name)
     other_disk.chmod(0o700)
-    node = space.node("closed", conf, "--dir", first.folder, wait=False, user=54321, group=54321, extra_groups=[])
+    node = space.node("closed", conf, "--dir", first.folder, port=first.port, wait=False, user=54321, group=54321, extra_groups=[])
     assert node.wait_exit() == 1
     node.wait_log(f"{link}: Permission denied")
     if conf == DUMPED:
         other_disk.rename(space.folder / "not mounted")
-        node = space.node("missing", conf, "--dir", first.folder, wait=False)
+        node = space.node("missing", conf, "--dir", first.folder, port=first.port, wait=False)
         assert node.wait_exit() == 1
         node.wait_log(f"Fatal error loading the DB: {link}: No such file or directory")
 

@@ -140,7 +140,7 @@ def test_a_slow_snapshot_stays_exact_while_the_cache_is_replaced(containers: Con
         client.bgsave()
     write_unrefused(node, 0.6)
     poll(lambda: not node.info("persistence")["rdb_bgsave_in_progress"], 300, "the snapshot ends")
-    assert digest(containers.start(f"dir {node.folder}\n")) == before
+    assert digest(containers.start(f"dir {node.folder}\ndbfilename dump.rdb\n")) == before
 
 
 def test_writes_are_refused_with_the_reason_while_a_stalled_snapshot_holds_the_memory(containers: Containers) -> None:

@@ -160,8 +160,9 @@ def test_a_save_under_another_name_does_not_make_the_nodes_own_file_a_backup(spa
 
 
 def test_the_rdb_file_of_a_neighbor_in_the_same_directory_is_no_restore(space):
-    primary = space.node("primary", PLAIN)
-    replica = space.node("replica", PLAIN + f"replicaof 127.0.0.1 {primary.port}\n", "--dir", primary.folder)
+    conf = PLAIN + "dbfilename dump.rdb\n"
+    primary = space.node("primary", conf)
+    replica = space.node("replica", conf + f"replicaof 127.0.0.1 {primary.port}\n", "--dir", primary.folder)
     wait_up(replica)
     with primary.client() as client:
         client.mset(BACKUP)

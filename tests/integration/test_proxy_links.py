@@ -360,7 +360,7 @@ def test_redis_reads_our_stream_and_files_and_none_has_a_password(make_site, spa
     subprocess.run(["redis-check-rdb", folder / "dump.rdb"], check=True, capture_output=True)
     subprocess.run(["redis-check-aof", folder / "appendonlydir/appendonly.aof.manifest"], check=True, capture_output=True)
     for name, conf in (("from-rdb", ""), ("from-aof", "appendonly yes\n")):
-        loaded = space.node(name, 'save ""\n' + conf, "--dir", folder, argv0=program)
+        loaded = space.node(name, 'save ""\n' + conf, "--dir", folder, argv0=program, port=site.primary.port)
         assert loaded.cli("GET", "n") == "15\n"
         loaded.stop()
 

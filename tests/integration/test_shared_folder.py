@@ -1,12 +1,13 @@
-"""Several nodes in one folder: those with files of their own do not notice each other, others are told apart."""
+"""Several nodes in one directory: default file names are made unique, and names that the user has written conflict."""
 
 import os
+import shutil
 import subprocess
 
 import pytest
 import redis
 
-from harness import poll
+from harness import Server, free_port, poll
 
 pytestmark = pytest.mark.ours
 
@@ -19,7 +20,110 @@ def second(space, first, conf, **options):
     return space.node("second", conf, "--dir", first.folder, wait=False, **options)
 
 
-@pytest.mark.parametrize("conf, what", [(LOGGED, "appendonlydir"), (SAVED, "dump.rdb")])
+def start(space, port, config=None, *options):
+    """Starts a node in the directory `shared`, as a tutorial does. `config` names a config file there."""
+    directory = space.subfolder("shared")
+    if config:
+        (directory / config).touch()
+    argv = [space.binary("node"), *([f"./{config}"] if config else []), "--port", port, "--shutdown-timeout", 0, *options]
+    server = Server(f"node-{len(space.processes)}", argv, directory, port)
+    space.processes.append(server)
+    return server.wait_ready()
+
+
+def value_of(node):
+    return node.cli("GET", "key").strip()
+
+
+@pytest.mark.parametrize("configs", [pytest.param(("a.conf", "b.conf"), marks=pytest.mark.quick), ("a.conf", "a.conf"), (None, None)],
+                         ids=["own-config", "one-config", "no-config"])
+@pytest.mark.parametrize("options", [(), ("--appendonly", "yes")], ids=["rdb", "aof"])
+def test_nodes_with_default_names_keep_their_data_in_any_order(space, configs, options):
+    members = [(free_port(), config, *options) for config in configs]
+    nodes = [start(space, *member) for member in members]
+    for node in nodes:
+        assert node.cli("SET", "key", node.port) == "OK\n"
+        with node.client() as client:
+            if configs[0] != configs[1]:
+                client.config_rewrite()
+    assert nodes[1].cli("CONFIG", "GET", "dbfilename").split() == ["dbfilename", f"dump-{nodes[1].port}.rdb"]
+    assert not any("dump" in path.read_text() for path in nodes[0].folder.glob("*.conf"))
+    assert [node.stop() for node in nodes] == [0, 0]
+    for member in reversed(members):
+        alone = start(space, *member)
+        assert value_of(alone) == str(alone.port)
+        alone.kill()
+    for node in [start(space, *member) for member in reversed(members)]:
+        assert value_of(node) == str(node.port)
+
+
+def test_a_new_node_leaves_the_files_of_a_stopped_one_alone(space):
+    first = start(space, free_port(), "a.conf", "--appendonly", "yes")
+    first.cli("SET", "key", "first")
+    first.stop()
+    new = start(space, free_port(), "b.conf", "--appendonly", "yes")
+    assert value_of(new) == "" and "dump.rdb belongs to another node in this directory" in new.log()
+    new.stop()
+    assert value_of(start(space, first.port, "a.conf")) == "first"
+
+
+def test_a_single_node_finds_its_data_under_any_port_and_config_file(space):
+    node = start(space, free_port(), "a.conf")
+    node.cli("SET", "key", "1")
+    node.stop()
+    (node.folder / "file-owners").unlink()  # Redis and earlier releases write none
+    for port, config in ((free_port(), "b.conf"), (port := free_port(), "b.conf"), (port, "c.conf")):
+        node = start(space, port, config)
+        assert value_of(node) == "1"
+        node.stop()
+    (node.folder / "c.conf").unlink()
+    node = start(space, free_port(), "d.conf")
+    assert value_of(node) == "1"
+    node.stop()
+    shutil.copytree(node.folder, space.folder / "copy")
+    assert value_of(space.node("copy")) == "1"
+
+
+def test_a_default_name_that_the_user_has_written_is_avoided_too(space):
+    first = start(space, free_port(), "a.conf", "--dbfilename", "dump.rdb")
+    first.cli("SET", "key", "first")
+    first.stop()
+    assert value_of(start(space, free_port(), "b.conf")) == ""
+
+
+def test_files_that_are_enabled_at_run_time_get_names_of_their_own(space):
+    members = [(free_port(), config, "--save", "") for config in ("a.conf", "b.conf")]
+    for node in [start(space, *member) for member in members]:
+        with node.client() as client:
+            client.set("key", node.port)
+            client.save()
+            client.config_set("appendonly", "yes")
+        assert node.stop() == 0
+    for options in ((), ("--appendonly", "yes")):
+        for member in reversed(members):
+            node = start(space, *member, *options)
+            assert value_of(node) == str(node.port) and "Creating AOF base" not in node.log()
+            node.stop()
+
+
+def test_cluster_nodes_keep_their_identities(space):
+    members = [(free_port(), config, "--cluster-enabled", "yes", "--cluster-port", free_port()) for config in ("a.conf", "b.conf")]
+    nodes = [start(space, *member) for member in members]
+    names = [node.cli("CLUSTER", "MYID") for node in nodes]
+    assert [node.stop() for node in nodes] == [0, 0] and names[0] != names[1]
+    assert [start(space, *member).cli("CLUSTER", "MYID") for member in reversed(members)] == names[::-1]
+
+
+def test_a_node_that_is_started_twice_does_not_get_other_files(space):
+    first = space.node("first", SAVED)
+    owners = (first.folder / "file-owners").read_text()
+    assert second(space, first, SAVED, port=first.port).wait_exit() == 1
+    assert (first.folder / "file-owners").read_text() == owners
+
+
+@pytest.mark.parametrize("conf, what", [(LOGGED + "appenddirname appendonlydir\n", "appendonlydir"),
+                                        (LOGGED + "appendfilename mine.aof\n", "appendonlydir"),
+                                        (SAVED + "dbfilename dump.rdb\n", "dump.rdb")])
 def test_a_second_node_on_the_same_files_does_not_start(space, conf, what):
     pid_file = space.folder / "node.pid"
     first = space.node("first", conf + f"pidfile {pid_file}\n")
@@ -32,7 +136,7 @@ def test_a_second_node_on_the_same_files_does_not_start(space, conf, what):
     assert pid_file.read_text() == f"{first.pid}\n"
     first.kill()  # what a crash leaves keeps nobody out
     with second(space, first, conf).wait_ready().client() as client:
-        assert client.get("key") == ("value" if conf == LOGGED else None)
+        assert client.get("key") == ("value" if conf.startswith(LOGGED) else None)
 
 
 @pytest.mark.parametrize("conf, what", [(LOGGED, "appendonlydir"), (SAVED, "dump.rdb")])
@@ -65,8 +169,9 @@ def test_nodes_with_names_of_their_own_share_a_folder(space):
 
 
 def test_without_save_points_the_dump_is_claimed_when_it_is_written(space):
-    first = space.node("first", 'save ""\nenable-protected-configs yes\n')
-    other = second(space, first, 'save ""\nenable-protected-configs yes\n').wait_ready()
+    conf = 'save ""\nenable-protected-configs yes\ndbfilename dump.rdb\n'
+    first = space.node("first", conf)
+    other = second(space, first, conf).wait_ready()
     with first.client() as client, other.client() as second_client:
         client.save()
         for attempt in (lambda: second_client.save(), lambda: second_client.config_set("save", "1 1")):
@@ -111,7 +216,7 @@ def test_a_folder_that_cannot_be_written_keeps_nobody_from_reading(space):
     first.stop()
     (first.folder / "dump.rdb").chmod(0o644)
     for name in ("reader", "another"):
-        reader = space.node(name, SAVED, "--dir", first.folder, user=54321, group=54321, extra_groups=[])
+        reader = space.node(name, SAVED + "dbfilename dump.rdb\n", "--dir", first.folder, user=54321, group=54321, extra_groups=[])
         reader.wait_log("Can't lock .*Permission denied")
         with reader.client() as client:
             assert client.get("key") == "value"

@@ -39,7 +39,9 @@ AppendOnlyFile::Options AofDriver::file_options() const {
 // --- Turning the AOF on and off ---
 
 Result<> AofDriver::claim() {
-  return context_.claims.claim_aof(join_path(options_.dir, options_.appenddirname), options_.appendfilename);
+  auto claimed = context_.claims.claim(FileOwner::aof);
+  file_.options().folder = options_.appenddirname;  // the first claim may have changed it
+  return claimed;
 }
 
 Result<> AofDriver::open() {

@@ -29,7 +29,7 @@ struct PersistenceContext {
   FileSystem& files;
   const Clock& clock;
   const NodeOptions& options;
-  FileClaims claims;
+  FileClaims& claims;
   KeptData kept_data;
   SealKeeper seal;
   // Null until PersistenceDriver::attach().

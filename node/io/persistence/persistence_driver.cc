@@ -1,7 +1,5 @@
 #include "node/io/persistence/persistence_driver.h"
 
-#include <unistd.h>
-
 #include "common/fs/spare_room.h"
 #include "common/log/log.h"
 #include "node/engine/admission.h"
@@ -21,21 +19,16 @@ constexpr std::string_view kSaveMisconf =
 
 constexpr std::chrono::hours kKeptDataPeriod{1};  // between two checks for expired kept data
 
-std::string node_description(const NodeOptions& options) {
-  return options.port != 0 ? fmt::format("pid {}, port {}", ::getpid(), options.port)
-                           : fmt::format("pid {}, socket {}", ::getpid(), options.unixsocket);
-}
-
 }  // namespace
 
 PersistenceDriver::PersistenceDriver(boost::asio::io_context& io, FileSystem& files, const Clock& clock,
-                                     const NodeOptions& options)
+                                     const NodeOptions& options, FileClaims& claims)
     : options_(options),
       context_{.io = io,
                .files = files,
                .clock = clock,
                .options = options,
-               .claims = FileClaims(files, [&options] { return node_description(options); }),
+               .claims = claims,
                .kept_data = KeptData(files, clock, options.dir, options.kept_data),
                .seal = SealKeeper(files, options)},
       loader_(io, files, clock, options),
@@ -57,7 +50,7 @@ void PersistenceDriver::attach(Node& node, SnapshotRunner& snapshots) {
   loader_.attach(node);
 }
 
-Result<> PersistenceDriver::claim_first_files() {
+Result<> PersistenceDriver::check_first_files() {
   const std::string path = join_path(options_.dir, options_.dbfilename);
   if (rdb_.has_save_points() && !options_.dbfilename.empty() && context_.files.list(path))
     return fail("dbfilename is a directory: {}", path);

@@ -18,7 +18,8 @@ namespace holdfast::node {
 
 class PersistenceDriver final : public PersistenceControl {
  public:
-  PersistenceDriver(boost::asio::io_context& io, FileSystem& files, const Clock& clock, const NodeOptions& options);
+  PersistenceDriver(boost::asio::io_context& io, FileSystem& files, const Clock& clock, const NodeOptions& options,
+                    FileClaims& claims);
   ~PersistenceDriver() override;
 
   void attach(Node& node, SnapshotRunner& snapshots);
@@ -28,9 +29,8 @@ class PersistenceDriver final : public PersistenceControl {
   SealKeeper& seal() { return context_.seal; }
   DatasetRestorer& restorer() { return restorer_; }
 
-  // Claims the files that this node will write. Call it at startup, before any of them is read or written. Without save
-  // points, the RDB file is claimed when it is written. Fails if another node holds a file, or if dbfilename is a directory.
-  Result<> claim_first_files();
+  // Call it at startup, after FileClaims::start(). Fails if dbfilename is a directory.
+  Result<> check_first_files();
   // Loads the AOF if it is enabled, and otherwise the RDB file. Call it at startup. Clients get -LOADING meanwhile. After
   // a failure, the process must exit or call start_without_files().
   Result<> load();

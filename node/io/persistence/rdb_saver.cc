@@ -31,7 +31,7 @@ std::string RdbSaver::path() const {
 
 Result<> RdbSaver::claim() {
   if (options_.dbfilename.empty()) return fail("dbfilename is empty, so there is no RDB file");
-  return context_.claims.claim_rdb(join_path(options_.dir, options_.dbfilename));
+  return context_.claims.claim(FileOwner::rdb);
 }
 
 KeptData::Piece RdbSaver::foreign_piece() const {
@@ -272,10 +272,10 @@ Result<> RdbSaver::snapshot_for_site(int descriptor, std::function<void(Result<>
   });
 }
 
-void RdbSaver::install_payload(const std::string& payload, const std::string& path) {
+void RdbSaver::install_payload(const std::string& payload) {
   foreign_.forget();  // otherwise the payload would look like a restored backup
   context_.seal.announce_payload(payload);
-  installer_.keep(payload, path);
+  installer_.keep(payload, path());
 }
 
 void RdbSaver::save_instead_of(const std::string& payload) {

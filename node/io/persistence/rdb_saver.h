@@ -50,8 +50,8 @@ class RdbSaver {
                                  bool for_valkey, std::function<void(Result<>)> done);
   // Starts a snapshot for another site, which gets only the keys and the site state.
   Result<> snapshot_for_site(int descriptor, std::function<void(Result<>)> done);
-  // Makes the payload of a full sync the RDB file at `path`.
-  void install_payload(const std::string& payload, const std::string& path);
+  // Makes the payload of a full sync the RDB file.
+  void install_payload(const std::string& payload);
   // Removes a payload that cannot serve as the RDB file, and schedules a background save instead.
   void save_instead_of(const std::string& payload);
   // Writes the dataset to the kept data in the background, unless it is already there. Cancels any other snapshot first.

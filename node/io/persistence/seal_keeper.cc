@@ -44,7 +44,7 @@ bool has_old_voter_file(FileSystem& fs, const std::string& directory) {
 void SealKeeper::attach(MemberFile& state) {
   state_ = &state;
   configured_rdb_ = rdb_path();
-  configured_aof_ = join_path(options_.dir, options_.appenddirname);
+  configured_dir_ = options_.dir;
   const auto found = has_old_voter_file(files_, options_.dir) ? std::nullopt : parse_seal(state.section(kSealSection));
   had_seal_ = found.has_value();
   seal_ = found.value_or(Seal());
@@ -197,7 +197,7 @@ std::vector<std::string> SealKeeper::increments_of(const AppendOnlyFile& aof,
 void SealKeeper::announce_base(const std::string& path) {
   // Until adopt(), a base of planted or damaged data must not pass for the node's own.
   if (!adopted_ && !(judged_ && had_seal_ && origin_ == DataOrigin::own)) return;
-  if (directory_of(path) != configured_aof_) return;  // the state file stays in the old `dir`, beside the old AOF
+  if (directory_of(path) != configured_aof()) return;  // the state file stays in the old `dir`, beside the old AOF
   const std::string fingerprint = fingerprint_of(files_, path);
   if (fingerprint == seal_.aof || fingerprint == seal_.aof_next) return;
   seal_.aof_next = fingerprint;
@@ -209,7 +209,7 @@ void SealKeeper::announce_base(const std::string& path) {
 
 void SealKeeper::closed(const AppendOnlyFile& aof) {
   settle(aof);
-  if (aof.folder_path() == configured_aof_) seal_.aof_end = increments_of(aof, {});
+  if (aof.folder_path() == configured_aof()) seal_.aof_end = increments_of(aof, {});
   store();
 }
 

@@ -54,6 +54,7 @@ class SealKeeper {
 
  private:
   std::string rdb_path() const { return join_path(options_.dir, options_.dbfilename); }
+  std::string configured_aof() const { return join_path(configured_dir_, options_.appenddirname); }
   std::string base_of(const AppendOnlyFile& aof) const;
   std::vector<std::string> increments_of(const AppendOnlyFile& aof, const std::vector<std::string>& limits) const;
   void judge(LoadedFiles loaded, const std::optional<ReplicationPosition>& position);
@@ -64,7 +65,7 @@ class SealKeeper {
   const NodeOptions& options_;
   MemberFile* state_ = nullptr;
   // The paths at startup. The next start uses them too, unless the config file has been rewritten.
-  std::string configured_rdb_, configured_aof_;
+  std::string configured_rdb_, configured_dir_;
   Seal seal_;
   bool had_seal_ = false;
   bool judged_ = false;

@@ -66,18 +66,6 @@ bool has_own_state(FileSystem& fs, const NodeOptions& options, const StateTexts&
   return found != states.end() && (!names_any_files(found->second) || describes_own_data(fs, options, found->second));
 }
 
-// Two nodes that exchange their ports may start at the same moment.
-std::unique_ptr<NameLock> lock_state_names(const std::string& directory) {
-  constexpr int kTries = 500;
-  for (int tries = 0; tries < kTries; ++tries) {
-    auto lock = NameLock::take(join_path(directory, "node.state"), "a node that is starting");
-    if (lock) return std::move(*lock);
-    if (lock.error().code != NameLock::kTaken) break;
-    std::this_thread::sleep_for(Millis(10));
-  }
-  return nullptr;
-}
-
 // The state file is renamed last, so that the next start completes the work after a crash.
 Result<> rename_state_files(FileSystem& fs, const NodeOptions& options, const std::string& from,
                             const std::string& to) {
@@ -104,6 +92,17 @@ Result<> free_state_name(FileSystem& fs, const NodeOptions& options, const State
 
 }  // namespace
 
+std::unique_ptr<NameLock> lock_directory(const std::string& directory) {
+  constexpr int kTries = 500;
+  for (int tries = 0; tries < kTries; ++tries) {
+    auto lock = NameLock::take(join_path(directory, "node.state"), "a node that is starting");
+    if (lock) return std::move(*lock);
+    if (lock.error().code != NameLock::kTaken) break;
+    std::this_thread::sleep_for(Millis(10));
+  }
+  return nullptr;
+}
+
 bool has_renamed_aof(std::string_view data_files, const NodeOptions& options) {
   const std::string_view first_line = data_files.substr(0, data_files.find('\n') + 1);
   return first_line.starts_with("aof ") && !data_files_of(options).starts_with(first_line);
@@ -123,7 +122,7 @@ void adopt_state_files(FileSystem& fs, const NodeOptions& options) {
   StateTexts states = read_state_files(fs, options.dir);
   if (states.empty() || data_files_of(options).empty() || has_own_state(fs, options, states, name)) return;
 
-  const auto lock = lock_state_names(options.dir);
+  const auto lock = lock_directory(options.dir);
   states = read_state_files(fs, options.dir);
   std::vector<std::string> matches;
   for (const auto& [other, text] : states) {

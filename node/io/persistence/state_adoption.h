@@ -4,15 +4,20 @@
 // share a directory, and because version 0.4.0 looks for it under that name after a rollback.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <string_view>
 
 #include "common/fs/file_system.h"
+#include "common/fs/name_lock.h"
 #include "node/options/node_options.h"
 
 namespace holdfast::node {
 
 inline constexpr std::string_view kDataFilesSection = "files";
+
+// Makes nodes that start at the same moment take turns in naming their files. Returns null if locks are not available.
+std::unique_ptr<NameLock> lock_directory(const std::string& directory);
 
 // Returns the text of that section of the state file. It names the data files that a node with these options locks.
 std::string data_files_of(const NodeOptions& options);

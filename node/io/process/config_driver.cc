@@ -152,11 +152,12 @@ Result<> ConfigDriver::write_files(config::RewriteScope scope) {
   // In cluster mode nodes.conf says whom a replica follows.
   const std::optional<Endpoint> primary = options_.replicaof;
   if (options_.cluster.enabled) options_.replicaof.reset();
-  auto rewritten = options_.state_dir.empty()
-                       ? config::rewrite_config_file(
-                             fs_, config_file_, registry_, options_.others, scope, users, edits_ ? &*edits_ : nullptr,
-                             [this](const std::string& subject) { return is_replicated(subject); })
-                       : save_state(users);
+  auto rewritten =
+      options_.state_dir.empty()
+          ? config::rewrite_config_file(
+                fs_, config_file_, registry_, options_.others, scope, users, edits_ ? &*edits_ : nullptr,
+                [this](const std::string& subject) { return is_replicated(subject) || claims_.has_chosen(subject); })
+          : save_state(users);
   options_.replicaof = primary;
   if (rewritten) {
     log::notice("CONFIG REWRITE executed with success.");

@@ -12,6 +12,7 @@
 #include "common/fs/file_system.h"
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"
+#include "node/io/persistence/file_claims.h"
 #include "node/io/process/role_file.h"
 #include "node/io/role/state_writer.h"
 #include "node/options/node_options.h"
@@ -21,11 +22,13 @@ namespace holdfast::node {
 class ConfigDriver final : public ConfigControl {
  public:
   // `config_file` is empty if the node was started without one.
-  ConfigDriver(FileSystem& fs, config::Registry& registry, NodeOptions& options, std::string config_file)
+  ConfigDriver(FileSystem& fs, config::Registry& registry, NodeOptions& options, std::string config_file,
+               const FileClaims& claims)
       : fs_(fs),
         registry_(registry),
         options_(options),
         config_file_(std::move(config_file)),
+        claims_(claims),
         role_file_(fs, options) {}
 
   void attach(Node& node, StateWriter& state_writer);  // must be called before the first request
@@ -52,6 +55,7 @@ class ConfigDriver final : public ConfigControl {
   config::Registry& registry_;
   NodeOptions& options_;
   const std::string config_file_;
+  const FileClaims& claims_;
   RoleFile role_file_;
   std::optional<config::EditTracker> edits_;     // empty if the config file is never rewritten
   std::map<std::string, std::string> at_start_;  // the first values of the options that CONFIG SET has named

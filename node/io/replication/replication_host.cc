@@ -161,8 +161,8 @@ bool ReplicationHostDriver::stream_paused() const { return node_->server().pause
 
 int ReplicationHostDriver::primary_stream_db() const { return stream_ ? stream_->db : 0; }
 
-void ReplicationHostDriver::keep_payload(const std::string& file, const std::string& dump) {
-  if (payload_fits_) return persistence_->rdb().install_payload(file, dump);
+void ReplicationHostDriver::keep_payload(const std::string& file, const std::string&) {
+  if (payload_fits_) return persistence_->rdb().install_payload(file);
   persistence_->rdb().save_instead_of(file);
   payload_not_kept();
 }

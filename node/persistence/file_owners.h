@@ -1,0 +1,37 @@
+// Decides which of the nodes in one directory uses a default file name, such as dump.rdb. Pure.
+//
+// The first node to use such a name keeps it, even while it is stopped, and the others get names with their port in them. A
+// node is recognized by its port and its config file, either of which may change between two starts.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace holdfast::node {
+
+struct FileOwner {
+  enum File : uint8_t { rdb, aof, nodes, kFileCount };
+
+  uint16_t port = 0;
+  std::string config_file;                         // empty if the node has none
+  std::string directory;                           // in which it started; the files may have been moved or copied since
+  std::array<std::string, kFileCount> names = {};  // empty if the node has not used that file under a default name
+  // These two are observed at startup, and not stored.
+  bool running = false;
+  bool config_file_exists = false;
+};
+using FileOwners = std::vector<FileOwner>;
+
+// Returns the index of the entry that an earlier process of the `starting` node has left, or nothing for a new node.
+// `local_primary` is the port of its primary, if that is on this host.
+std::optional<size_t> find_own_entry(const FileOwners& owners, const FileOwner& starting,
+                                     std::optional<uint16_t> local_primary);
+
+// Returns the name that `self` uses for a file whose default name is `usual`.
+std::string own_file_name(const FileOwner& self, const FileOwners& others, FileOwner::File file,
+                          const std::string& usual);
+
+}  // namespace holdfast::node
