@@ -12,8 +12,8 @@ from bench import wait_until
 from replicated import NAME, ReplicatedGroup
 from servers import OTHER, Make, Server
 
-# ReplicatedGroup places and connects the nodes itself, and the load generator does not log in.
-LEFT_OUT = {"group-name", "group-members", "group-size", "bind", "port", *samples.NO_PASSWORDS, *samples.NO_HTTP}
+# ReplicatedGroup places and connects the nodes itself, Server disables snapshots, and the load generator does not log in.
+LEFT_OUT = {"save", "group-name", "group-members", "group-size", "bind", "port", *samples.NO_PASSWORDS, *samples.NO_HTTP}
 IDLE_SHARE = 0.1  # of a core. An archiver that uses less has caught up.
 
 

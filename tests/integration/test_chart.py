@@ -79,6 +79,12 @@ def test_receipts_are_off_only_on_request(values):
     assert ("\nproxy-receipts no\n" in render(values)["ConfigMap", "shop-holdfast"]["data"]["node.conf"]) == (values is EVERYTHING)
 
 
+@pytest.mark.parametrize("node, saves", [({}, False), ({"config": "appendonly no"}, True),
+                                         ({"extraEnv": [{"name": "HOLDFAST_APPENDONLY", "value": "no"}]}, True)])
+def test_save_points_remain_only_if_the_aof_may_be_off(node, saves):
+    assert ('\nsave ""\n' not in render({"node": node})["ConfigMap", "shop-holdfast"]["data"]["node.conf"]) == saves
+
+
 @each_shape
 def test_each_container_accepts_its_config_file(values, tmp_path):
     objects, certificates = render(values), Certificates(tmp_path)

@@ -37,6 +37,11 @@ def test_a_cache_keeps_the_memory_limit() -> None:
     assert [cache[name] for name in ("strict-mode", "maxmemory", "maxmemory-policy")] == [["no"], ["75%"], ["allkeys-lru"]]
 
 
+@pytest.mark.parametrize("cache", [False, True])
+def test_a_node_has_no_save_points(cache: bool) -> None:
+    assert samples.settings("node", cache)["save"] == ['""']
+
+
 def files_in_etc(machine: Machine) -> dict[str, tuple[bytes, int]]:
     return {path.name: (path.read_bytes(), path.stat().st_mtime_ns) for path in (machine.root / "etc/holdfast").iterdir()}
 

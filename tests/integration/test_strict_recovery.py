@@ -171,7 +171,6 @@ def test_a_node_that_has_copied_the_unconfirmed_primary_is_not_waited_for(space:
         writer.wait_write(time.time() + 2.5)
         group.cut_power(group.machines, settled=True)
         shutil.rmtree(wiped.node.folder / "appendonlydir")
-        (wiped.node.folder / "dump.rdb").unlink()
         group.boot([primary, wiped])
         poll(lambda: wiped.node.info()["master_link_status"] == "up", 60, "the empty node has synced")
         group.boot([late])

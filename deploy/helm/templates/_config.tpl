@@ -40,6 +40,10 @@ masterauth-file /etc/holdfast/auth/passwords
 {{ include "holdfast.member.conf" . }}
 appendonly yes
 appendfsync everysec
+{{- /* Values that may turn the AOF off keep the default save points, or the nodes would save nothing. */}}
+{{- if not (or .Values.node.extraEnvFrom (regexMatch "(?i)appendonly" (toYaml .Values.node))) }}
+save ""
+{{- end }}
 aof-timestamp-enabled yes
 io-threads auto
 repl-diskless-sync-delay 0

@@ -110,7 +110,9 @@ std::vector<SettingDifference> differences_between(const NodeSettings& replica, 
   compare("maxmemory-policy", &NodeSettings::maxmemory_policy);
   compare("appendonly", &NodeSettings::appendonly);
   if (primary.appendonly == "yes") compare("appendfsync", &NodeSettings::appendfsync);
-  compare("save", &NodeSettings::save, are_same_save_points);
+  // A node with an AOF does not restart from its RDB file.
+  if (replica.appendonly != "yes" || primary.appendonly != "yes")
+    compare("save", &NodeSettings::save, are_same_save_points);
   compare("databases", &NodeSettings::databases);
   compare("notify-keyspace-events", &NodeSettings::keyspace_events);
   compare("bf-error-rate", &NodeSettings::bf_error_rate);

@@ -15,6 +15,7 @@ TEST(NodeSettings, OnlyWhatBothNodesReportIsCompared) {
   EXPECT_EQ(differing_names("aof_enabled:0\nmaxmemory_policy:a", "aof_enabled:1\nmaxmemory_policy:b\nconfig_save:1 1"),
             "maxmemory-policy,appendonly");
   EXPECT_EQ(differing_names("config_save:", "config_save:1 1"), "save");
+  EXPECT_EQ(differing_names("aof_enabled:1\nconfig_save:", "aof_enabled:1\nconfig_save:1 1"), "");
   EXPECT_EQ(differing_names("config_hide_types:", "config_hide_types:json"), "hide-types");
   EXPECT_EQ(differing_names("config_replicate_settings:no", "config_replicate_settings:yes"), "replicate-settings");
   EXPECT_EQ(differing_names("settings_edited:maxmemory", "settings_edited:"), "edited-files");
