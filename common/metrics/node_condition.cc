@@ -116,6 +116,8 @@ NodeCondition condition_of(std::string_view text) {
   node.changes_since_save = count(info, "rdb_changes_since_last_save");
   node.logs_writes = is_set(info, "aof_enabled");
   node.log_ok = !failed(info, "aof_last_write_status");
+  node.aof_base_missing = is_set(info, "aof_base_missing");
+  node.last_rewrite_ok = !failed(info, "aof_last_bgrewrite_status");
   node.disk_free_bytes = parse_uint64(info.find("disk_free_bytes").value_or(""));
   const auto archived = parse_int64(info.find("backup_archived_until_ms").value_or(""));
   if (archived && *archived >= 0) node.archived_until_unix_ms = archived;

@@ -43,6 +43,8 @@ struct NodeCondition {
   uint64_t changes_since_save = 0;
   bool logs_writes = false;
   bool log_ok = true;
+  bool aof_base_missing = false;  // the AOF is on, but does not hold the dataset yet
+  bool last_rewrite_ok = true;
   std::optional<uint64_t> disk_free_bytes;
   std::optional<int64_t> archived_until_unix_ms;  // as an archiver has reported; 0: it has stored nothing yet
 

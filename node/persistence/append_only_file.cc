@@ -313,6 +313,7 @@ void AppendOnlyFile::disable(SnapshotSaver& saver) {
   if (rewriting_) (void)fs_.remove(temporary_base_path());
   if (waiting) (void)fs_.remove(path_of(names_.temporary_incremental()));
   rewriting_ = base_elsewhere_ = false;
+  adopted_base_ = {};
   failure_.reset();
   noted_offset_ = 0;
   state_ = State::off;
@@ -328,6 +329,8 @@ bool AppendOnlyFile::sync_to_end() {
 
 Result<> AppendOnlyFile::close(const DataSource& source, const RdbHeader& header) {
   if (state_ == State::off) return {};
+  if (adopted_base_.valid()) adopted_base_.wait();
+  poll_base();
   if (state_ == State::on) {
     if (header.replication && !failed()) {
       annotate(*header.replication);
@@ -624,17 +627,64 @@ Result<> AppendOnlyFile::begin_temporary_increment() {
   return {};
 }
 
+void AppendOnlyFile::expect_base(const std::string& path) {
+  expected_base_ = {};
+  if (state_ == State::off) return;
+  std::promise<Result<uint64_t>> synced;
+  expected_base_ = synced.get_future();
+  base_syncer_.add([this, file = fs_.open(path, FileSystem::Mode::read), synced = std::move(synced)]() mutable {
+    synced.set_value(file.and_then([](auto& open) { return open->sync().and_then([&] { return open->size(); }); }));
+    notify_();
+  });
+}
+
+Result<> AppendOnlyFile::adopt_base(const std::string& path, bool foreign_commands) {
+  if (state_ != State::waiting_rewrite || rewriting_ || !expected_base_.valid()) return fail("no base is expected");
+  auto begun = enter_directory();
+  if (begun) begun = fs_.rename(path, temporary_base_path());
+  if (begun) begun = begin_temporary_increment();
+  if (!begun) {
+    (void)fs_.remove(temporary_base_path());
+    return begun;
+  }
+  if (foreign_commands) writer_->annotate(fmt::format("#{}\r\n", aof::kOwnCommands));
+  rewriting_ = rewrite_rdb_ = true;
+  rewrite_started_ = clock_.now();
+  adopted_base_ = std::move(expected_base_);
+  notify_();  // the sync may have ended during the load
+  return {};
+}
+
+void AppendOnlyFile::poll_base() {
+  if (!adopted_base_.valid() || adopted_base_.wait_for(Nanos(0)) != std::future_status::ready) return;
+  const Result<uint64_t> bytes = adopted_base_.get();
+  if (const auto done = complete_rewrite(bytes.transform([](uint64_t) {}), bytes.value_or(0)); !done) {
+    log::warning("Can't use the full sync's RDB file as the AOF's base, so a rewrite will follow: {}",
+                 done.error().text);
+  } else {
+    log::notice("The full sync's RDB file is now the AOF's base");
+  }
+}
+
 void AppendOnlyFile::rewrite_finished(const SnapshotResult& result) {
-  Result<> installed = result.outcome;
+  if (const auto done = complete_rewrite(result.outcome, result.stats.bytes); !done) {
+    log::warning("Background AOF rewrite terminated with error: {}", done.error().text);
+    return;
+  }
+  ++rewrites_;
+  log::notice("Background AOF rewrite finished successfully");
+}
+
+Result<> AppendOnlyFile::complete_rewrite(Result<> written, uint64_t base_bytes) {
+  Result<> installed = std::move(written);
   if (installed && state_ == State::waiting_rewrite && writer_->failed()) {
     installed = fail("the new append only file could not be written");
   }
   if (installed) installed = install_base();
   if (!installed) {
-    log::warning("Background AOF rewrite terminated with error: {}", installed.error().text);
     (void)fs_.remove(temporary_base_path());
     abandon_rewrite();
-    return;
+    return installed;
   }
   rewriting_ = false;
   if (state_ == State::waiting_rewrite) {
@@ -642,15 +692,14 @@ void AppendOnlyFile::rewrite_finished(const SnapshotResult& result) {
     (void)remove_aof_journal(fs_, path_of(names_.journal()));  // of a broken log
   }
   state_ = state_ == State::off ? State::off : State::on;
-  earlier_bytes_ = result.stats.bytes;
+  earlier_bytes_ = base_bytes;
   rewrite_base_bytes_ = stats().current_bytes;
   last_rewrite_ok_ = true;
   last_rewrite_duration_ = clock_.now() - rewrite_started_;
-  ++rewrites_;
   backoff_.succeeded();
   remove_history();
   use_journal();
-  log::notice("Background AOF rewrite finished successfully");
+  return {};
 }
 
 Result<> AppendOnlyFile::install_base() {

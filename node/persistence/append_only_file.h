@@ -18,6 +18,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <memory>
 #include <optional>
 #include <span>
@@ -26,6 +27,7 @@
 
 #include "common/base/result.h"
 #include "common/fs/file_system.h"
+#include "common/process/job_thread.h"
 #include "common/time/clock.h"
 #include "node/formats/aof/aof_manifest.h"
 #include "node/keyspace/aof_offset.h"
@@ -141,6 +143,15 @@ class AppendOnlyFile final : public EffectSink {
   // Returns the growth in percent if it requires an automatic rewrite now.
   std::optional<int64_t> automatic_rewrite_due(const RewriteRule& rule, Instant now) const;
 
+  // --- A full sync's RDB file as the first base. This is a rewrite in which only the sync of the base remains to be done.
+  // Begins to sync the file in the background, so that this overlaps its load. Call it for each received file.
+  void expect_base(const std::string& path);
+  // Moves that file into the AOF's directory, and appends from here on. It must hold exactly the present dataset.
+  // `foreign_commands` says that its writer's commands differ from this node's. After a failure, a rewrite is still wanted.
+  Result<> adopt_base(const std::string& path, bool foreign_commands);
+  // Completes adopt_base() if the file is synced. Call it after `notify`.
+  void poll_base();
+
   struct Stats {
     uint64_t base_bytes = 0;     // size of everything when the last rewrite ended or the log was loaded
     uint64_t current_bytes = 0;  // now
@@ -192,6 +203,7 @@ class AppendOnlyFile final : public EffectSink {
   Result<> begin_temporary_increment();
   void rewrite_finished(const SnapshotResult& result);
   Result<> install_base();
+  Result<> complete_rewrite(Result<> written, uint64_t base_bytes);
   void abandon_rewrite();
   void remove_history();
 
@@ -226,6 +238,9 @@ class AppendOnlyFile final : public EffectSink {
   Instant rewrite_started_;
   std::optional<Instant> last_rewrite_failure_;
   RewriteBackoff backoff_;
+
+  std::future<Result<uint64_t>> expected_base_, adopted_base_;  // the file's size, once it is synced
+  process::JobThread base_syncer_{"keep_payload"};              // declared last, because its jobs use notify_
 };
 
 }  // namespace holdfast::node

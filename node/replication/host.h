@@ -70,12 +70,9 @@ class ReplicationHost : public FullSyncHost, public RoleHost {
   // checked; `done` may still be called. Returns false if it is too late: clients get -LOADING then.
   virtual bool abandon_load() = 0;
 
-  // Returns whether a loaded payload may replace the node's own dump; false if another node writes that file.
-  virtual bool may_keep_payload() { return true; }
-  // Makes the file of a loaded payload the node's dump, unless a newer one is written meanwhile. Removes its name at once.
-  // Saves the data set instead if the file is of another format than the node's dumps, or has keys that it left out.
-  virtual void keep_payload(const std::string& file, const std::string& dump) { (void)file, (void)dump; }
-  virtual void payload_not_kept() {}  // the node's dump is as it was before the load
+  // Makes the file of a loaded payload the AOF's base, or else the node's RDB file if `as_rdb_file` allows it. `file` is empty
+  // if the payload was received in memory. Call it once the stream has the payload's position, and remove the file afterwards.
+  virtual void keep_payload(const std::string& file, bool as_rdb_file) { (void)file, (void)as_rdb_file; }
 };
 
 }  // namespace holdfast::node

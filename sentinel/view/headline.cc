@@ -155,7 +155,10 @@ class Judge {
     if (group_.strict && group_.strict->state == "alone")
       return "Its writes reach no other node, so one more failure would stop the group.";
     if (group_.strict && group_.strict->voters == 0) return "Strict mode has not started, so writes are not protected.";
-    return can_fail_over() ? "A failover is still possible." : "No failover is possible now.";
+    if (!can_fail_over()) return "No failover is possible now.";
+    const Endpoint& successor = std::ranges::find(group_.candidates, "chosen", &CandidateVerdict::verdict)->address;
+    if (!has_problem(successor, {"writing_aof"})) return "A failover is still possible.";
+    return fmt::format("After a failover, writes might wait until {} has written its AOF.", status_.name_at(successor));
   }
 
   std::string verdicts() const {
@@ -236,6 +239,8 @@ class Judge {
       return expect(by_itself, "The group will recover by itself, because a failover is in progress.");
     if (is_lost && can_fail_over())
       return expect(by_itself, "The group will recover by itself, because a replica will take over.");
+    if (!is_lost && has_problem(group_.address, {"writing_aof"}))
+      return expect(by_itself, fmt::format("The group will recover by itself when {} has written its AOF.", primary()));
     if (worst_ == nullptr && row != nullptr && row->condition != nullptr && !row->condition->refuses_writes().empty()) {
       const std::string& obstacle = row->condition->write_obstacle;
       if (obstacle == "unconfirmed" || obstacle == "fenced") return expect_from_members("recover");

@@ -191,7 +191,8 @@ std::optional<MemberProblem> identity_problem(const Subject& s) {
 
 std::optional<MemberProblem> disk_problem(const Subject& s, const metrics::NodeCondition* node) {
   const std::string& error = s.process.contact->error;
-  const bool fails = error.starts_with("MISCONF") || (node != nullptr && !(node->log_ok && node->last_save_ok));
+  const bool fails = error.starts_with("MISCONF") || (node != nullptr && !(node->log_ok && node->last_save_ok)) ||
+                     (node != nullptr && node->aof_base_missing && !node->last_rewrite_ok);
   const bool saves = node != nullptr && (fails || node->logs_writes);
   if (error.contains("No space left") || (saves && node->disk_free_bytes.value_or(kFullDiskBytes) < kFullDiskBytes)) {
     return s.fault("disk_full", "disk full", fmt::format("The disk of {} is full.", s.title()),
@@ -252,7 +253,12 @@ void add_node_problems(std::vector<MemberProblem>& problems, const Subject& s) {
     return problems.push_back(s.fault("busy", "busy", fmt::format("{} {}.", title, phrase),
                                       "Wait for the command, or stop a script with SCRIPT KILL.", unknown));
   }
-  if (troubles.sick && !disk) {
+  // A primary whose writes wait for its first AOF looks sick, but its disk and its load are not to blame.
+  if (node != nullptr && node->aof_base_missing && s.group.strict && !disk) {
+    problems.push_back(s.fault(
+        "writing_aof", "writing its AOF",
+        fmt::format("{} is writing its AOF, and cannot accept writes without a replica until then.", title), ""));
+  } else if (troubles.sick && !disk) {
     problems.push_back(s.fault("sick", "slow", fmt::format("{} {}", title, troubles.warnings().front()),
                                fmt::format("Check the disk and the load of {}.", s.seat.host), unknown));
   }

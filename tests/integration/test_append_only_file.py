@@ -487,7 +487,7 @@ def test_waitaof_counts_this_nodes_and_its_replicas_files(space):
     primary = space.node("primary", PLAIN + "repl-diskless-sync-delay 0\n")
     replica = space.node("replica", f"{PLAIN}replicaof 127.0.0.1 {primary.port}\n")
     poll(lambda: replica.info()["master_link_status"] == "up", 20, "the replica to be in sync")
-    poll(lambda: rewrites_done(replica) and replica.info()["aof_rewrites"] > 0, 20, "its base")
+    poll(lambda: rewrites_done(replica), 20, "its base")
     client = primary.client(timeout=30)
     assert client.execute_command("WAITAOF", 0, 0, 0)[0] == 1
     for i in range(3):

@@ -112,7 +112,7 @@ def test_a_replica_that_lags_keeps_nothing(space, promoted):
 def test_a_replica_killed_while_it_follows_keeps_nothing(space):
     conf = CONF.replace('save ""', "appendonly yes")
     old, new = pair(space, conf)
-    new.wait_log("Background AOF rewrite finished successfully")  # until then, its AOF has nothing of the primary
+    new.wait_log("is now the AOF's base")  # until then, its AOF has nothing of the primary
     with Writer(old):
         poll(lambda: new.info("stats")["total_net_repl_input_bytes"] > 100_000, 20, "the replica follows")
         new.signal(signal.SIGKILL)

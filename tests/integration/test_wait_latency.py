@@ -143,7 +143,7 @@ def test_waitaof_round_trips(space, policy, words):
     primary = space.node("primary", conf)
     replica = space.node("replica", conf + f"replicaof 127.0.0.1 {primary.port}\n")
     poll(lambda: replica.info("replication")["master_link_status"] == "up", 20, "the replica to be in sync")
-    poll(lambda: rewrites_done(replica) and replica.info()["aof_rewrites"] > 0, 20, "its base")
+    poll(lambda: rewrites_done(replica), 20, "its base")
     client = Bare(primary.port)
     times = []
     for i in range(ROUNDS // 2):

@@ -112,14 +112,12 @@ def test_swapdb_with_a_log_and_sub_replicas(space):
         client.mset({f"key:{i}": "v" * 100 for i in range(1000)} | {"key": "old", "gone": "v"})
     middle = follow(space, primary, "repl-diskless-load swapdb\nappendonly yes\n", "middle")
     bottom = follow(space, middle, "repl-diskless-load swapdb\n", "bottom")
-    count = 0
 
     def based():
         info = middle.info("persistence")
-        return info["aof_rewrites"] > count and not info["aof_rewrite_in_progress"] and not info["aof_rewrite_scheduled"]
+        return not info["aof_rewrite_in_progress"] and not info["aof_rewrite_scheduled"]
 
     poll(based, 20, "the log has its base")
-    count = middle.info("persistence")["aof_rewrites"]
     fall_behind(primary, middle)
     poll(lambda: replication(primary)["connected_slaves"] == 1 and in_sync(middle, primary), 30, "the middle is in sync")
     poll(lambda: in_sync(bottom, middle), 30, "the bottom is in sync")

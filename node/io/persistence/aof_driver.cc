@@ -110,6 +110,17 @@ void AofDriver::resume() {
   update_connection();
 }
 
+void AofDriver::adopt_base(const std::string& path, bool own_format, bool foreign_commands) {
+  auto adopted = claim();
+  if (adopted) adopted = file_.adopt_base(path, foreign_commands);
+  if (!adopted) {
+    log::warning("Can't use the full sync's RDB file as the AOF's base, so a rewrite follows: {}",
+                 adopted.error().text);
+  } else if (!own_format || !options_.aof_use_rdb_preamble) {
+    file_.schedule_rewrite();
+  }
+}
+
 void AofDriver::update_connection() {
   Node& node = *context_.node;
   const bool wanted = file_.state() != AppendOnlyFile::State::off;
@@ -187,6 +198,7 @@ void AofDriver::update_gating() {
 void AofDriver::update_refusal() { refusal_ = file_.failed() ? std::optional(file_.misconf_text()) : std::nullopt; }
 
 void AofDriver::progressed() {
+  file_.poll_base();
   CommitGate& gate = context_.node->commit_gate();
   if (file_.failed()) {
     if (std::exchange(failure_known_, true)) return;

@@ -30,6 +30,10 @@ class AofDriver final : public EffectSink {
   // Call these before and after replacing the whole dataset. The AOF then restarts with a base of the new data.
   void suspend();
   void resume();
+  // Makes a full sync's RDB file that base, so that no rewrite has to finish first. Call it in the same turn as resume(), once
+  // the node has the file's replication position. If that fails, the rewrite remains due.
+  // If the file is not in `own_format`, an ordinary rewrite replaces it afterwards.
+  void adopt_base(const std::string& path, bool own_format, bool foreign_commands);
 
   void feed(const Effect& effect) override;
   void flush();      // call it at the end of each turn of the event loop

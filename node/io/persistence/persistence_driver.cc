@@ -362,6 +362,7 @@ std::string PersistenceDriver::info() const {
   line("aof_rewrite_in_progress", aof.rewriting() ? 1 : 0);
   const bool lacks_first = aof.state() == AppendOnlyFile::State::waiting_rewrite && !aof.rewriting();
   line("aof_rewrite_scheduled", aof.rewrite_scheduled() || lacks_first ? 1 : 0);
+  line("aof_base_missing", aof.state() == AppendOnlyFile::State::waiting_rewrite ? 1 : 0);
   line("aof_last_rewrite_time_sec", stats.last_rewrite_duration ? seconds(*stats.last_rewrite_duration) : -1);
   line("aof_current_rewrite_time_sec",
        stats.rewrite_started ? seconds(context_.clock.now() - *stats.rewrite_started) : -1);

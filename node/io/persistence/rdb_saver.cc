@@ -278,11 +278,6 @@ void RdbSaver::install_payload(const std::string& payload) {
   installer_.keep(payload, path());
 }
 
-void RdbSaver::save_instead_of(const std::string& payload) {
-  (void)context_.files.remove(payload);
-  save_scheduled_ = true;
-}
-
 bool RdbSaver::holds_planted_data() const { return planted_ && context_.node->keys().dirty() == 0; }
 
 void RdbSaver::keep_dataset(const KeptData::Piece& piece, std::function<void(const Kept&)> done) {

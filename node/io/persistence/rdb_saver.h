@@ -52,8 +52,7 @@ class RdbSaver {
   Result<> snapshot_for_site(int descriptor, std::function<void(Result<>)> done);
   // Makes the payload of a full sync the RDB file.
   void install_payload(const std::string& payload);
-  // Removes a payload that cannot serve as the RDB file, and schedules a background save instead.
-  void save_instead_of(const std::string& payload);
+  void schedule_save() { save_scheduled_ = true; }
   // Writes the dataset to the kept data in the background, unless it is already there. Cancels any other snapshot first.
   // A node without persistence writes nothing unless it is configured to, or was started with that data. Calls `done` later, even after a failure,
   // which it logs.

@@ -26,6 +26,7 @@ constexpr uint64_t kReserve = 64 * 1024 * 1024;  // bytes of memory to leave to 
 Result<> PayloadSpool::begin(const std::string& file, std::optional<uint64_t> bytes) {
   remove();
   path_ = file;
+  (void)files_.remove(file);  // after a power failure, this name may still lead to the AOF's base
   auto opened = files_.open(file, FileSystem::Mode::create);
   if (!opened) return go_to_memory(opened.error().text);
   file_ = std::move(*opened);
@@ -107,11 +108,6 @@ void PayloadSpool::remove() {
   path_.clear();
   size_ = forgotten_ = 0;
   checked_ = kUnchecked;
-}
-
-std::string PayloadSpool::give_away() {
-  file_.reset();
-  return std::exchange(path_, {});
 }
 
 }  // namespace holdfast::node

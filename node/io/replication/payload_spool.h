@@ -34,8 +34,6 @@ class PayloadSpool {
   // Frees memory below `offset`, which must not be read again.
   void forget_below(uint64_t offset);
   void remove();
-  // Returns the file's path and leaves the file to the caller. The payload must not be in memory.
-  std::string give_away();
 
  private:
   static constexpr uint64_t kUnchecked = 16 * 1024 * 1024;  // bytes accepted without checking free memory

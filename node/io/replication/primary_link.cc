@@ -360,11 +360,7 @@ void PrimaryLink::payload_loaded(
     const HistoryPosition& position,
     const std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError>& loaded) {
   loading_ = false;
-  if (loaded) {
-    keep_spool();
-  } else {
-    spool_.remove();
-  }
+  if (!loaded) spool_.remove();
   if (!loaded && loaded.error().refused) env_.judge.refused_empty(position);
   if (loaded || loaded.error().data_lost) {
     env_.disconnect_replicas("a full resync replaced the data set");
@@ -378,6 +374,8 @@ void PrimaryLink::payload_loaded(
     env_.judge.linked();
     parser_ = {};
     env_.host.begin_primary_stream(loaded->stream_db);
+    env_.host.keep_payload(spool_.in_memory() ? "" : spool_.path(), !env_.config.kept_payload.empty());
+    spool_.remove();
     if (connection_) env_.host.primary_connected(connection_->stream->fd());
     env_.identity_changed();
     run([&](LinkActions& actions) { machine_.loaded(env_.clock.now(), actions); });
@@ -390,14 +388,6 @@ void PrimaryLink::payload_loaded(
     run([&](LinkActions& actions) { machine_.load_failed(env_.clock.now(), loaded.error().text, actions); });
     if (loaded.error().refused) retry_load_soon();  // the primary may get its data back at any moment
   }
-}
-
-void PrimaryLink::keep_spool() {
-  if (env_.config.kept_payload.empty() || spool_.in_memory() || !env_.host.may_keep_payload()) {
-    env_.host.payload_not_kept();
-    return spool_.remove();
-  }
-  env_.host.keep_payload(spool_.give_away(), join_path(env_.config.directory, env_.config.kept_payload));
 }
 
 void PrimaryLink::perform(link_action::Resume& action) {

@@ -141,7 +141,6 @@ class PrimaryLink {
   void payload_loaded(const HistoryPosition& position,
                       const std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError>& loaded);
   void fail_spool(const std::string& reason);
-  void keep_spool();
   void arm_timer();
 
   Environment env_;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <boost/asio/post.hpp>
+#include <filesystem>
 #include <utility>
 
 #include "common/base/random.h"
@@ -52,7 +53,6 @@ bool lacks_writes(const ReplicationHost::LoadTerms& terms, const std::optional<R
 
 // Returns whether all that open this node's dumps open this file, too.
 bool fits_dumps(const RdbLoad& loaded, const Keyspace& keys, RdbDialect dialect) {
-  if (loaded.keys_foreign > 0) return false;
   // Holdfast 0.3.0 sends streams with producer state in a file whose version is too low for them.
   if (keys.required_features().producers)
     return dialect == RdbDialect::redis && loaded.version == rdb::kProducersVersion;
@@ -161,15 +161,24 @@ bool ReplicationHostDriver::stream_paused() const { return node_->server().pause
 
 int ReplicationHostDriver::primary_stream_db() const { return stream_ ? stream_->db : 0; }
 
-void ReplicationHostDriver::keep_payload(const std::string& file, const std::string&) {
-  if (payload_fits_) return persistence_->rdb().install_payload(file);
-  persistence_->rdb().save_instead_of(file);
-  payload_not_kept();
+// The file never serves as both. As a hard link, the base would change when somebody copies a backup over the RDB file.
+void ReplicationHostDriver::keep_payload(const std::string& file, bool as_rdb_file) {
+  RdbSaver& rdb = persistence_->rdb();
+  if (persistence_->aof_enabled()) {
+    if (!file.empty() && payload_.whole)
+      persistence_->aof().adopt_base(file, payload_.own_format, payload_.foreign_commands);
+  } else if (as_rdb_file && !file.empty() && rdb.prepare_replacement()) {
+    if (payload_.whole && payload_.own_format) return rdb.install_payload(file);
+    rdb.schedule_save();
+  }
+  // The RDB file is still that of the old dataset, so a save point may be due.
+  if (rdb.has_save_points()) node_->keys().set_dirty(node_->keys().dirty() + static_cast<int64_t>(key_count()));
 }
 
 void ReplicationHostDriver::load_payload(const std::string& path, LoadTerms terms,
                                          std::function<void(std::expected<LoadedPayload, LoadError>)> done) {
   ++load_number_;
+  persistence_->aof().file().expect_base(path);
   // Posted, as the load runs the event loop in between, which must not happen inside another handler.
   const bool aside = terms.same_history && node_->config().load_aside && !lacks_writes(terms, std::nullopt) &&
                      !persistence_->rdb().holds_planted_data();
@@ -264,10 +273,18 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
     persistence_->finish_load();
     return std::unexpected(LoadError{loaded.error().text, true});
   }
-  payload_fits_ = fits_dumps(*loaded, node_->keys(), node_->config().rdb_dialect);
+  return finish_load(path, *loaded);
+}
+
+ReplicationHost::LoadedPayload ReplicationHostDriver::finish_load(const std::string& path, const RdbLoad& loaded) {
+  std::error_code error;
+  // In an AOF's base, any bytes after the end of the snapshot would be executed as commands.
+  payload_ = {.whole = loaded.keys_foreign == 0 && std::filesystem::file_size(path, error) == loaded.bytes,
+              .own_format = fits_dumps(loaded, node_->keys(), node_->config().rdb_dialect),
+              .foreign_commands = dialect_of_writer(loaded) != CommandDialect::common};
   node_->keys().set_dirty(0);
   persistence_->finish_load();
-  return payload_of(*loaded);
+  return payload_of(loaded);
 }
 
 // Implements repl-diskless-load swapdb. Needs no separate check of the file: if the load fails, the old data set stays.
@@ -287,10 +304,7 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
   prepare_parts(*node_, LoadKind::full_sync);
   node_->keys().exchange(aside);
   load_parts(*node_, loaded->parts, LoadKind::full_sync);
-  payload_fits_ = fits_dumps(*loaded, node_->keys(), node_->config().rdb_dialect);
-  node_->keys().set_dirty(0);
-  persistence_->finish_load();
-  return payload_of(*loaded);
+  return finish_load(path, *loaded);
 }
 
 // A snapshot that begins during a load, as one during a script, would hold a part of the data.

@@ -52,12 +52,7 @@ class ReplicationHostDriver final : public ReplicationHost {
   void command_ended() override { begin_load(); }
   int primary_stream_db() const override;
   std::optional<int64_t> synced_offset() const override { return persistence_->aof().synced_replication_offset(); }
-  bool may_keep_payload() override { return persistence_->rdb().prepare_replacement().has_value(); }
-  void payload_not_kept() override {
-    if (!persistence_->rdb().has_save_points()) return;
-    node_->keys().set_dirty(node_->keys().dirty() + static_cast<int64_t>(key_count()));  // a save point may be due
-  }
-  void keep_payload(const std::string& file, const std::string& dump) override;
+  void keep_payload(const std::string& file, bool as_rdb_file) override;
   void sync_log_soon() override { persistence_->sync_aof_soon(); }
   void load_payload(const std::string& path, LoadTerms terms,
                     std::function<void(std::expected<LoadedPayload, LoadError>)> done) override;
@@ -110,6 +105,7 @@ class ReplicationHostDriver final : public ReplicationHost {
   using LoadDone = std::function<void(std::expected<LoadedPayload, LoadError>)>;
   void check_and_load(const std::string& path, const LoadTerms& terms, const LoadDone& done);
   void keep_and_load(const std::string& path, const LoadTerms& terms, const LoadDone& done);
+  LoadedPayload finish_load(const std::string& path, const RdbLoad& loaded);
   std::expected<LoadedPayload, LoadError> load(const std::string& path, const LoadTerms& terms);
   std::expected<LoadedPayload, LoadError> load_aside(const std::string& path, const LoadTerms& terms);
 
@@ -124,7 +120,11 @@ class ReplicationHostDriver final : public ReplicationHost {
   std::function<void()> load_;  // to be begun
   uint64_t load_number_ = 0;    // tells the present load from one that was given up while a dump was written for it
   bool loads_payload_ = false;
-  bool payload_fits_ = false;               // the loaded one could be a dump that this node wrote
+  struct {
+    bool whole = false;                     // the dataset has all that the file has
+    bool own_format = false;                // this node could have written it
+    bool foreign_commands = false;          // its writer has another CommandDialect
+  } payload_;                               // the one that was loaded last
   bool abandoned_ = false;                  // the payload that is being checked is not wanted any more
   std::unique_ptr<PrimarySession> stream_;  // the client that runs the primary's commands
   resp::RequestParser lookahead_;

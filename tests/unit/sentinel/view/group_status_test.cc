@@ -124,6 +124,21 @@ TEST(Headline, DegradedGroups) {
   expect_headline(group, Health::degraded, Recovers::needs_operator, "The group has no replica");
 }
 
+TEST(Headline, AStrictNodeWithoutItsAofCannotServeAlone) {
+  SampleGroup group;
+  group.lose_host(3);
+  group.condition(2).aof_base_missing = true;
+  expect_headline(group, Health::degraded, Recovers::when_members_return, "might wait until db2 has written its AOF");
+
+  group = {};
+  group.lose_host(3);
+  group.service = {.state = "not_writable", .reason = "it refuses writes"};
+  group.condition(1).aof_base_missing = true;
+  expect_headline(group, Health::down, Recovers::by_itself, "when db1 has written its AOF");
+  group.condition(1).last_rewrite_ok = false;
+  expect_headline(group, Health::down, Recovers::needs_operator, "Check the free space");
+}
+
 TEST(Headline, ALostPrimaryIsReplacedIfAReplicaCanTakeOver) {
   SampleGroup group;
   group.lose_node(1);

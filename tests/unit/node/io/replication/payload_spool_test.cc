@@ -36,18 +36,6 @@ TEST(PayloadSpool, IsAFileThatGoesWithIt) {
   EXPECT_FALSE(files.exists("spool"));
 }
 
-TEST(PayloadSpool, GivesTheFileAway) {
-  FaultyFileSystem files;
-  {
-    PayloadSpool spool(files);
-    ASSERT_TRUE(spool.begin("spool", std::nullopt));
-    ASSERT_TRUE(spool.append("abc"));
-    EXPECT_EQ(spool.give_away(), "spool");
-    EXPECT_TRUE(spool.empty());
-  }
-  EXPECT_EQ(read_whole_file(files, "spool"), "abc");
-}
-
 TEST(PayloadSpool, GoesOnInMemoryWhereTheDiskIsFull) {
   FaultyFileSystem files;
   files.set_capacity(6'000'000);  // a part of the second piece is written
