@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/memory/allocation.h"
+#include "node/keyspace/undo_log.h"
 #include "node/types/murmur_hash.h"
 
 namespace holdfast::node {
@@ -12,6 +13,8 @@ namespace holdfast::node {
 namespace {
 
 constexpr uint64_t kBloomSeed = 0xc6a4a7935bd1e995;
+// The number of a part in the undo log is one of these, or else the offset of its bytes.
+constexpr int64_t kAddedItem = -1, kAddedLayer = -2;
 
 size_t pieces_of(const BloomLayer& layer) { return (layer.bits + BloomPiece::kBits - 1) / BloomPiece::kBits; }
 
@@ -53,9 +56,11 @@ bool BloomObject::contains(const Hash& hash) const {
 BloomObject::Added BloomObject::add(std::string_view item) {
   const Hash hash(item);
   if (contains(hash)) return Added::present;
+  UndoLog::Change* const change = UndoLog::Change::of(this);
   if (header_.layers.back().room() == 0) {
     if (!header_.scales()) return Added::full;
     if (!header_.growth_for(1)) return Added::too_large;
+    if (change != nullptr) change->keep_part({}, kAddedLayer, false);
     allocate(header_.layers.emplace_back(*header_.layers.back().next(header_.expansion)));
   }
   BloomLayer& layer = header_.layers.back();
@@ -64,6 +69,16 @@ BloomObject::Added BloomObject::add(std::string_view item) {
   for (uint64_t i = 0; layer.bits > BloomPiece::kBits && i < layer.hashes; ++i) {
     const uint64_t bit = hash.bit(i, layer);
     __builtin_prefetch(&pieces_[first + bit / BloomPiece::kBits].bytes()[bit % BloomPiece::kBits / 8], 1);
+  }
+  if (change != nullptr) [[unlikely]] {
+    uint64_t start = 0;
+    for (const BloomLayer& earlier : std::span(header_.layers).first(header_.layers.size() - 1))
+      start += earlier.bytes();
+    for (uint64_t i = 0; i < layer.hashes; ++i) {
+      const uint64_t offset = start + hash.bit(i, layer) / 8;
+      change->keep_part(read(offset, 1), static_cast<int64_t>(offset), true);
+    }
+    change->keep_part({}, kAddedItem, false);
   }
   size_t kept = 0;
   for (uint64_t i = 0; i < layer.hashes; ++i) {
@@ -110,6 +125,8 @@ std::string BloomObject::read(uint64_t offset, size_t size) const {
 }
 
 bool BloomObject::write(uint64_t offset, std::string_view bytes) {
+  if (UndoLog::Change* change = UndoLog::Change::of(this))
+    change->keep_part(read(offset, bytes.size()), static_cast<int64_t>(offset), true);
   bool changed = false;
   for (Location at = locate(offset); !bytes.empty(); at = {.piece = at.piece + 1}) {
     const std::string_view part = bytes.substr(0, BloomPiece::kBytes - at.offset);
@@ -119,6 +136,18 @@ bool BloomObject::write(uint64_t offset, std::string_view bytes) {
     changed = true;
   }
   return changed;
+}
+
+void BloomObject::restore(const Entry& part, int64_t number, bool /*existed*/) {
+  if (number == kAddedItem) {
+    --header_.layers.back().items;
+  } else if (number == kAddedLayer) {
+    for (size_t left = pieces_of(header_.layers.back()); left > 0; --left, pieces_.pop_back())
+      piece_bytes_ -= pieces_.back().memory_bytes();
+    header_.layers.pop_back();
+  } else {
+    write(static_cast<uint64_t>(number), part.text());
+  }
 }
 
 std::string_view BloomObject::piece_to_save(size_t index, std::string& scratch) const {

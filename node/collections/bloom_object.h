@@ -37,6 +37,8 @@ class BloomObject final : public Object {
   std::unique_ptr<Object> clone() const override;
   std::unique_ptr<Object> freeze() override;
   void report_to(const memory::CloneAccount& account) override { account_.set(account); }
+  bool restores_parts() const override { return true; }
+  void restore(const Entry& part, int64_t number, bool existed) override;
   Object* relocate(Compaction& work) override { return work.relocated(*this); }
   bool compact(CompactionCursor& cursor, Compaction& work) override;
 

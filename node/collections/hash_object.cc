@@ -6,6 +6,7 @@
 #include "common/memory/allocation.h"
 #include "node/collections/distinct_texts.h"
 #include "node/keyspace/seeded_hash.h"
+#include "node/keyspace/undo_log.h"
 
 namespace holdfast::node {
 
@@ -39,6 +40,7 @@ HashObject::Table::Table() : dict(collection_seed(), Dict::Scale::collection) {}
 
 bool HashObject::Table::set(std::string_view field, std::string_view value, int64_t expires_ms) {
   const Dict::Place place = dict.locate(field);
+  UndoLog::Change::before_element(dict, field, place.entry);
   note_expiry(place.hash, place.entry == nullptr ? kNoExpiry : expiry_of(*place.entry), expires_ms);
   if (place.entry == nullptr) {
     dict.insert(place.hash, field, Value::borrowed_bytes(value, false), expires_ms);
@@ -281,6 +283,7 @@ bool HashObject::erase(std::string_view field) {
   if (Table* table = large()) {
     const Dict::Place place = table->dict.locate(field);
     if (place.entry == nullptr) return false;
+    UndoLog::Change::before_element(table->dict, field, place.entry);
     table->note_expiry(place.hash, expiry_of(*place.entry), kNoExpiry);
     table->dict.release(place);
     return true;
@@ -317,8 +320,13 @@ void HashObject::set_expiry(std::string_view field, int64_t expires_ms) {
   Table& table = *large();
   const Dict::Place place = table.dict.locate(field);
   HOLDFAST_ASSERT(place.entry != nullptr);
+  UndoLog::Change::before_element(table.dict, field, place.entry);
   table.note_expiry(place.hash, expiry_of(*place.entry), expires_ms);
   table.dict.set_expiry(place, expires_ms);
+}
+
+void HashObject::restore(const Entry& part, int64_t number, bool existed) {
+  existed ? large()->set(part.key(), value_of(part), number) : erase(part.key());
 }
 
 bool HashObject::load_packed(Listpack pack, const EncodingLimits& limits) {

@@ -67,6 +67,7 @@ class HashObject final : public Object {
   std::optional<Packed> pack(PackRoom& room) const override;
   void own_bytes();
   bool clear_some() override { return large() != nullptr && large()->dict.clear_some(); }
+  void restore(const Entry& part, int64_t number, bool existed) override;
   Object* relocate(Compaction& work) override;
   bool compact(CompactionCursor& cursor, Compaction& work) override;
   int64_t next_expiry_ms() const override {

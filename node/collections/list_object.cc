@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <ranges>
+#include <utility>
 
 #include "common/base/assert.h"
 #include "common/memory/allocation.h"
 #include "common/memory/prefetch.h"
+#include "node/keyspace/undo_log.h"
 
 namespace holdfast::node {
 
@@ -17,6 +19,11 @@ constexpr size_t kMaxPackedBytes = 8192;  // for a node limited by its number of
 constexpr size_t kGrowing = 1024;
 // A node added at an end next to a full one starts with 1/kFirstShare of the node's limit.
 constexpr size_t kFirstShare = 4;
+
+// Only changes at the ends have a cheap inverse. Before any other, the undo log clones the list, which shares its nodes.
+void keep_whole_list(const ListObject& list) {
+  if (UndoLog::Change* change = UndoLog::Change::of(&list)) change->keep_whole();
+}
 
 size_t most_bytes(const ListObject::Limits& limits) {
   if (limits.fill >= 0) return kMaxPackedBytes;
@@ -239,6 +246,7 @@ bool ListObject::prefetch_end(End end, unsigned step) const {
 // --- The ends ---
 
 void ListObject::push(End end, std::string_view value, const Limits& limits) {
+  if (UndoLog::Change* change = UndoLog::Change::of(this)) change->keep_part({}, std::to_underlying(end), false);
   const Node* beside = nodes_.at(end);
   if (beside == nullptr || is_plain(value, limits)) {
     return adopt(end == End::head ? 0 : nodes_.count, make_node(value, limits));
@@ -272,6 +280,12 @@ ListObject::Element ListObject::peek(End end) const {
 }
 
 void ListObject::drop_end(End end) {
+  if (UndoLog::Change* change = UndoLog::Change::of(this)) [[unlikely]] {
+    Listpack::Scratch scratch;
+    const std::string_view text = peek(end).view(scratch);
+    text.size() < memory::MutableText::kHeldFrom ? change->keep_part(text, std::to_underlying(end), true)
+                                                 : change->keep_whole();
+  }
   const size_t index = end_index(end);
   if (nodes_.at(end)->count == 1) return drop(index);
   change_node(index, [&](Node& node) {
@@ -284,6 +298,11 @@ std::string ListObject::pop(End end) {
   std::string taken;
   pop(end, [&](std::string_view value) { taken = value; });
   return taken;
+}
+
+void ListObject::restore(const Entry& part, int64_t number, bool existed) {
+  const auto end = static_cast<End>(number);
+  existed ? push(end, part.text(), {}) : drop_end(end);
 }
 
 // --- Places ---
@@ -375,6 +394,7 @@ ListObject::Bound ListObject::lower_bound(std::string_view value) const {
 // --- Changes inside ---
 
 void ListObject::insert(const Cursor& place, bool after, std::string_view value, const Limits& limits) {
+  keep_whole_list(*this);
   if (is_plain(value, limits) || !fits(*nodes_[place.node_], Listpack::element_bytes(value), 1, limits)) {
     return insert_in_full_node(place, after, value, limits);
   }
@@ -430,6 +450,7 @@ void ListObject::insert_in_full_node(const Cursor& place, bool after, std::strin
 }
 
 void ListObject::replace(const Cursor& place, std::string_view value, const Limits& limits) {
+  keep_whole_list(*this);
   const Node& node = *nodes_[place.node_];
   if (node.pack && !is_plain(value, limits)) {
     const Element old = node.pack.get(place.at_);
@@ -462,6 +483,7 @@ size_t ListObject::erase_equal(std::string_view value, size_t most, bool backwar
     const size_t index = backwards ? nodes_.count - 1 - i : i;
     find_equal(*nodes_[index], value, most - gone, backwards, found);
     gone += found.size();
+    if (!found.empty()) keep_whole_list(*this);
     if (found.size() == nodes_[index]->count) {
       clear(index);
       nodes_.set(index, nullptr);
@@ -494,7 +516,13 @@ void ListObject::find_equal(const Node& node, std::string_view value, size_t mos
 }
 
 void ListObject::erase_range(size_t start, size_t count, const Limits& limits) {
+  constexpr size_t kFewAtEnd = 32;
   if (count == 0) return;
+  if (UndoLog::Change::of(this) != nullptr && count <= kFewAtEnd && (start == 0 || start + count == size_)) {
+    for (; count > 0; --count) drop_end(start == 0 ? End::head : End::tail);
+    return;
+  }
+  keep_whole_list(*this);
   const Cursor first = at(static_cast<int64_t>(start));
   size_t index = first.node_;
   auto from = first.at_;
@@ -557,6 +585,7 @@ void ListObject::splice_in_place(const Splice& splice, const Limits& limits) {
 }
 
 void ListObject::splice_by_rebuilding(std::span<const Splice> splices, const Limits& limits) {
+  keep_whole_list(*this);
   const Cursor start = at(static_cast<int64_t>(splices.front().index));
   size_t node = start.node_, index = splices.front().index - start.skipped_, to_remove = 0;
   ListObject built;

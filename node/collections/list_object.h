@@ -51,6 +51,8 @@ class ListObject final : public Object {
   std::optional<Packed> pack(PackRoom& room) const override;
   void own_bytes();
   void report_to(const memory::CloneAccount& account) override;
+  bool restores_parts() const override { return true; }
+  void restore(const Entry& part, int64_t number, bool existed) override;
   Object* relocate(Compaction& work) override;
   bool compact(CompactionCursor& cursor, Compaction& work) override;
   enum class End : uint8_t { head, tail };

@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "common/memory/allocation.h"
 #include "node/keyspace/seeded_hash.h"
+#include "node/keyspace/undo_log.h"
 
 namespace holdfast::node {
 
@@ -162,6 +163,7 @@ bool SetObject::add(std::string_view member, const EncodingLimits& limits, Listp
   Dict& dict = large();
   const Dict::Place place = dict.locate(member);
   if (place.entry != nullptr) return false;
+  UndoLog::Change::before_element(dict, member, nullptr);
   insert_absent(dict, member, place.hash);
   return true;
 }
@@ -185,6 +187,7 @@ bool SetObject::remove(std::string_view member) {
   }
   const Dict::Place place = large().locate(member);
   if (place.entry == nullptr) return false;
+  UndoLog::Change::before_element(large(), member, place.entry);
   large().release(place);
   return true;
 }
@@ -193,6 +196,11 @@ void SetObject::rebuild(const EncodingLimits& limits) {
   SetObject fresh;
   for_each([&](std::string_view member) { fresh.add(member, limits); });
   form_ = std::move(fresh.form_);
+}
+
+void SetObject::restore(const Entry& part, int64_t /*number*/, bool existed) {
+  if (table() == nullptr) make_table();  // rebuild() has followed the change.
+  existed ? insert_absent(large(), part.key(), large().hash(part.key())) : void(remove(part.key()));
 }
 
 void SetObject::load_intset(Intset set, const EncodingLimits& limits) {

@@ -54,6 +54,7 @@ class SetObject final : public Object {
   std::optional<Packed> pack(PackRoom& room) const override;
   void own_bytes();
   bool clear_some() override { return table() != nullptr && large().clear_some(); }
+  void restore(const Entry& part, int64_t number, bool existed) override;
   Object* relocate(Compaction& work) override;
   bool compact(CompactionCursor& cursor, Compaction& work) override;
 

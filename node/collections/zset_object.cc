@@ -13,6 +13,7 @@
 #include "common/base/text.h"
 #include "common/memory/allocation.h"
 #include "node/collections/distinct_texts.h"
+#include "node/keyspace/undo_log.h"
 
 namespace holdfast::node {
 
@@ -157,6 +158,7 @@ void ZsetObject::add_unpacked(std::string_view member, double score, const Encod
 
 void ZsetObject::Large::set(const Dict::Place& place, std::string_view member, double score) {
   const StoredScore stored(score);
+  UndoLog::Change::before_element(dict, member, place.entry);
   if (place.entry == nullptr) {
     tree.insert(score, dict.insert(place.hash, member, stored.value(), Entry::kNoExpiry));
     return;
@@ -181,6 +183,7 @@ bool ZsetObject::remove(std::string_view member) {
   Large& both = *large();
   const Dict::Place place = both.dict.locate(member);
   if (place.entry == nullptr) return false;
+  UndoLog::Change::before_element(both.dict, member, place.entry);
   both.tree.erase(score_of(*place.entry), place.entry->key());
   both.dict.release(place);
   return true;
@@ -211,11 +214,16 @@ void ZsetObject::remove_range(size_t rank, size_t count) {
     if (some > 1) prefetch({members.data(), some}, 1);
     for (size_t i = 0; i < some; ++i) {
       const Dict::Place in_dict = both.dict.locate(next[i].second);
+      UndoLog::Change::before_element(both.dict, next[i].second, in_dict.entry);
       both.tree.erase(next[i].first, in_dict.entry->key());
       both.dict.release(in_dict);
     }
     count -= some;
   }
+}
+
+void ZsetObject::restore(const Entry& part, int64_t /*number*/, bool existed) {
+  existed ? large()->set(large()->dict.locate(part.key()), part.key(), score_of(part)) : void(remove(part.key()));
 }
 
 // --- Looking ---

@@ -66,6 +66,7 @@ class ZsetObject final : public Object {
   }
   void own_bytes();
   bool clear_some() override { return large() != nullptr && large()->dict.clear_some(); }
+  void restore(const Entry& part, int64_t number, bool existed) override;
   Object* relocate(Compaction& work) override;
   bool compact(CompactionCursor& cursor, Compaction& work) override;
   const Dict* table() const override { return large() == nullptr ? nullptr : &large()->dict; }

@@ -128,6 +128,13 @@ void Effects::push_last(const Effect& effect, Reach reach) {
   }
 }
 
+void Effects::discard_since(const Mark& mark) {
+  while (pending_.size() > mark.effects) pending_.pop_back();
+  if (!pending_.empty()) pending_.back().packed.resize(std::min(pending_.back().packed.size(), mark.packed_bytes));
+  pending_bytes_ = pending_.empty() ? 0 : mark.bytes;
+  has_record_ = mark.has_record;
+}
+
 void Effects::feed_all(std::span<Pending> effects) {
   for (Pending& effect : effects) {
     effect.command.views(scratch_);

@@ -66,12 +66,17 @@ class Effects {
   // Narrows the reach of all that follows, until the next call (a script may keep effects from the AOF or the replicas).
   void limit_reach(Reach most) { most_reach_ = most; }
 
-  // Drops pending effects, for a process that ends in the middle of a script.
-  void discard() {
-    pending_.clear();
-    pending_bytes_ = 0;
-    has_record_ = false;
+  // Drops the effects that were added after mark(), for a unit that is undone. They must have been held since then.
+  struct Mark {
+    size_t effects = 0, bytes = 0, packed_bytes = 0;
+    bool has_record = false;
+  };
+  Mark mark() const {
+    return {pending_.size(), pending_bytes_, pending_.empty() ? 0 : pending_.back().packed.size(), has_record_};
   }
+  void discard_since(const Mark& mark);
+  // Drops pending effects, for a process that ends in the middle of a script.
+  void discard() { discard_since(Mark()); }
 
   // The envelope is one transaction around the effects of several units, which ends with the receipts of proxy links
   // (node/links). While enclosing() is on, the first effect opens it. Its owner must close it before the turn ends, and

@@ -9,7 +9,6 @@
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
 #include "node/engine/process_control.h"
-#include "node/engine/running_script.h"
 #include "node/engine/site_control.h"
 #include "node/engine/site_data.h"
 #include "node/engine/statistics.h"
@@ -68,11 +67,6 @@ std::string Evictor::hard_limit_text() const {
 
 // Clients take OOM to mean that nothing has happened.
 std::string Evictor::request_refusal() const {
-  const RunningScript* const script = node_.running_script();
-  if (script != nullptr && script->has_changed_data()) {
-    return fmt::format("ERR The script's earlier writes remain, but its next command would come too close to {}.",
-                       hard_limit_text());
-  }
   return fmt::format(
       "OOM not enough memory for this command or its reply: it would come too close to {}. This command changed nothing.",
       hard_limit_text());

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/session/client_tracking.h"
+#include "node/engine/atomic_unit.h"
 #include "node/engine/client_state.h"
 #include "node/engine/commit_gate.h"
 #include "node/engine/evictor.h"
@@ -10,7 +11,6 @@
 #include "node/engine/site_data.h"
 #include "node/engine/site_writes.h"
 #include "node/engine/statistics.h"
-#include "node/engine/unit_memory.h"
 #include "node/engine/unsynced_keys.h"
 
 namespace holdfast::node {
@@ -123,7 +123,7 @@ bool ExecutionUnit::run(const Request& request, const std::string_view* woken_by
   awaits_room_ = repeatable && evictor.guard() != nullptr && evictor.guard()->holds_for_room(call.session);
   if (awaits_room_) return false;
   call.error_counted = call.ran_script = false;
-  if (evictor.guard() != nullptr && evictor.guard()->unit != nullptr) evictor.guard()->unit->stop_writes();
+  if (AtomicUnit* unit = AtomicUnit::of(call)) unit->refuse(evictor.request_refusal());
   if (changed_) {
     call.reply.error(
         fmt::format("ERR This command was executed, but its reply was dropped, because it would come too close to {}.",

@@ -28,7 +28,7 @@ class MemoryGuard : public resp::MemoryRoom {
   // Returns the same for a request that has found no room, but may find it once other replies have been sent.
   virtual bool holds_for_room(server::Session& session) = 0;
 
-  UnitMemory* unit = nullptr;  // of the client's transaction or script that is running
+  UnitMemory* unit = nullptr;  // of the client's transaction or script that is running, if it may write
 
  protected:
   MemoryBudget budget_;

@@ -12,6 +12,7 @@
 #include "common/session/client_tracking.h"
 #include "node/engine/active_expiry.h"
 #include "node/engine/admission.h"
+#include "node/engine/atomic_unit.h"
 #include "node/engine/client_state.h"
 #include "node/engine/commit_gate.h"
 #include "node/engine/debug_switches.h"
@@ -32,7 +33,6 @@
 #include "node/engine/read_escort.h"
 #include "node/engine/read_only_links.h"
 #include "node/engine/redirections.h"
-#include "node/engine/rehearsal.h"
 #include "node/engine/replay_errors.h"
 #include "node/engine/settings_control.h"
 #include "node/engine/site_control.h"
@@ -138,7 +138,6 @@ static MemoryBudget::Growth growth_of(const Request& request, const MemoryBudget
 [[gnu::noinline]] static bool queue_command(Node& node, Transaction& transaction, const Request& request) {
   const size_t before = transaction.queued_bytes();
   if (transaction.refused() && before >= resp::MemoryRoom::kStep) return true;
-  if ((transaction.flags() & command::kWrite) != 0 && may_need_much(request)) transaction.require_rehearsal();
   transaction.queue(request.args, request.flags);
   return request.origin != Origin::client || UnitMemory::admits_queue(node, transaction, before);
 }
@@ -601,6 +600,10 @@ void Node::elements_expired(int db, std::string_view key, std::span<const std::s
 // Channel names and event names: Redis's documentation of keyspace notifications.
 void Node::publish_event(std::string_view event, int db, std::string_view key) {
   if (server_ == nullptr) return;
+  if (atomic_unit_ != nullptr) {
+    return atomic_unit_->defer(
+        [this, db, what = std::string(event), name = std::string(key)] { publish_event(what, db, name); });
+  }
   if (foreign_migrations_->importing() && foreign_migrations_->hides(cluster::slot_of(key))) return;
   const uint32_t wanted = config_.notify_events;
   const auto publish = [&](const std::string& channel, std::string_view text) {

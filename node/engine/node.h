@@ -41,6 +41,7 @@ namespace holdfast::node {
 
 class ActiveExpiry;
 class Admission;
+class AtomicUnit;
 class Blocking;
 class ClusterControl;
 class ConfigControl;
@@ -203,6 +204,9 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   // Returns the script or function that is running, or null. It sets this itself.
   RunningScript* running_script() const { return running_script_; }
   void set_running_script(RunningScript* script) { running_script_ = script; }
+  // Returns the transaction or script that is running if it can be undone, or null. It sets this itself.
+  AtomicUnit* atomic_unit() const { return atomic_unit_; }
+  void set_atomic_unit(AtomicUnit* unit) { atomic_unit_ = unit; }
   CompactionState& compaction() { return *compaction_; }
   CompressionCount& compression() { return *compression_; }
   DebugSwitches& debug() { return *debug_; }
@@ -315,6 +319,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   std::unique_ptr<ForeignMigrations> foreign_migrations_;
   std::unique_ptr<scripting::ScriptCache> scripts_;
   RunningScript* running_script_ = nullptr;
+  AtomicUnit* atomic_unit_ = nullptr;
   std::unique_ptr<CompactionState> compaction_;
   std::unique_ptr<CompressionCount> compression_;
   std::unique_ptr<DebugSwitches> debug_;

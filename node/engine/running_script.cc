@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "common/handlers/permissions.h"
 #include "common/log/log.h"
+#include "node/engine/atomic_unit.h"
 #include "node/engine/client_state.h"
 #include "node/engine/commit_gate.h"
 #include "node/engine/evictor.h"
@@ -62,7 +63,6 @@ RunningScript::RunningScript(Call& call, const scripting::Program& program, Scri
       caller_(call.session),
       rights_(rights),
       unit_(call),
-      memory_(call.node, call.origin, !rights.read_only),
       started_(call.node.clock().now()),
       next_look_(first_look(started_, call.node.config().busy_reply_threshold)) {
   call.node.set_running_script(this);
@@ -82,6 +82,8 @@ RunningScript::~RunningScript() {
 
 const char* RunningScript::tick() {
   Node& node = call_.node;
+  // The script may have caught the error, but whatever it does now would be undone.
+  if (const AtomicUnit* whole = AtomicUnit::of(call_); whole != nullptr && whole->refusal()) return "not enough memory";
   ReadEscort* const escort = node.read_escort();
   if (escort != nullptr && escort->interrupts() && !has_written()) return ReadEscort::kInterrupted;
   const Instant now = node.clock().now();
@@ -113,16 +115,6 @@ void RunningScript::release_last_reply() {
   caller_.reply().end_reply(false);
 }
 
-// As in Redis, maxmemory does not stop a script that has begun to write, but the kernel would. Failing after a removal would
-// lose data, so only the first change checks that the script can return what it has read, or write it back.
-std::optional<std::string> RunningScript::refusal_for_memory(const Request& request) {
-  if (auto refused = memory_.refusal(request)) return refused;
-  const bool may_return_much = read_bytes_ > resp::MemoryRoom::kStep && !has_changed_data();
-  if ((!may_return_much || memory_.admits_removal(request, read_bytes_)) && memory_.admits_write(request)) return {};
-  memory_.stop_writes();
-  return call_.node.evictor().request_refusal();
-}
-
 std::string_view RunningScript::call(Words words, int protocol) {
   std::string& reply = caller_.reply().buffer();
   if (reply.size() > resp::MemoryRoom::kUnasked) release_last_reply();
@@ -138,9 +130,9 @@ std::string_view RunningScript::call(Words words, int protocol) {
     refused = fmt::format("ERR {} command is not allowed with BLOCK option from scripts", command->name);
     call_.node.statistics().count_error("-" + *refused);
   }
-  if (!refused && command->spec->has(command::kWrite)) {
-    refused = refusal_for_memory({caller_, words, *command, call_.origin, Request::From::script});
-    if (refused) call_.node.statistics().count_error("-" + *refused);
+  if (AtomicUnit* const whole = AtomicUnit::of(call_);
+      !refused && whole != nullptr && !whole->admits({caller_, words, *command, call_.origin, Request::From::script})) {
+    refused = whole->refusal();
   }
   if (refused) {
     caller_.reply().error(*refused);
@@ -148,7 +140,6 @@ std::string_view RunningScript::call(Words words, int protocol) {
     if (command->spec->has(command::kNoScript)) inherit_write_offsets(caller_, call_.session);
     unit_.run({caller_, words, *command, call_.origin, Request::From::script});
   }
-  read_bytes_ += reply.size();
   last_error_.clear();
   if (reply.starts_with('-')) last_error_.assign(reply, 0, reply.find('\r'));
   return reply;

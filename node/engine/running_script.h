@@ -8,7 +8,6 @@
 #include "node/engine/admission.h"
 #include "node/engine/call.h"
 #include "node/engine/execution_unit.h"
-#include "node/engine/unit_memory.h"
 #include "node/scripting/library/commands.h"
 #include "node/scripting/program.h"
 
@@ -52,8 +51,6 @@ class RunningScript final : public scripting::Commands {
  private:
   std::string_view kill_command() const { return is_function() ? "FUNCTION KILL" : "SCRIPT KILL"; }
 
-  std::optional<std::string> refusal_for_memory(const Request& request);
-
   // What the commands are run for: MONITOR calls it "lua". SELECT in a script changes nothing for the caller.
   class Caller final : public server::Session {
    public:
@@ -66,12 +63,10 @@ class RunningScript final : public scripting::Commands {
   Caller caller_;
   ScriptRights rights_;
   ExecutionUnit unit_;
-  UnitMemory memory_;
   const int64_t changes_at_start_ = call_.keys.changes();
   const Instant started_;
-  Instant next_look_;      // at what others want
-  size_t read_bytes_ = 0;  // of all replies
-  bool slow_ = false;      // others have been let in
+  Instant next_look_;  // at what others want
+  bool slow_ = false;  // others have been let in
   bool killed_ = false;
   std::string last_error_;  // the last command's reply without its line end, if it was one
 };

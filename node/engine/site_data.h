@@ -26,6 +26,8 @@ class SiteData {
   virtual void evicting(int db, std::string_view key) = 0;
   // Adds the state record for those keys, if there are any, to the pending effects.
   virtual void end_removals() = 0;
+  // Must follow the undoing of a transaction or script, whose changes to the site tables and whose records are gone.
+  virtual void writes_undone() = 0;
 };
 
 }  // namespace holdfast::node

@@ -1,11 +1,12 @@
 #include "node/engine/unit_memory.h"
 
 #include <algorithm>
-#include <vector>
+#include <span>
 
 #include "node/engine/evictor.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
+#include "node/engine/process_control.h"
 
 namespace holdfast::node {
 namespace {
@@ -40,25 +41,25 @@ size_t queue_overhead(Node& node) {
   return node.effects().wanted_by(Effects::SinkKind::stream) ? 2 * sizeof(OwnedCommand) + kSlack : 0;
 }
 
-UnitMemory* running_unit(Node& node, bool limited) { return limited ? node.evictor().guard()->unit : nullptr; }
-
 }  // namespace
 
 size_t propagation_bytes(Node& node, size_t words, size_t bytes) {
   return copies_of_writes(node) * (bytes + words * kFraming) + queue_overhead(node);
 }
 
-UnitMemory::UnitMemory(Node& node, Origin origin, bool may_write)
+UnitMemory::UnitMemory(Node& node)
     : node_(node),
-      limited_(origin == Origin::client && node.evictor().guard() != nullptr),
-      whole_(running_unit(node, limited_) == nullptr ? *this : *running_unit(node, limited_)),
-      may_write_(may_write) {
-  if (limited_) node.evictor().guard()->unit = &whole_;
+      guard_(node.evictor().guard()),
+      used_at_start_(guard_ == nullptr ? 0 : node.process().used_memory()),
+      used_at_check_(used_at_start_) {
+  if (guard_ != nullptr) guard_->unit = this;
 }
 
 UnitMemory::~UnitMemory() {
-  if (limited_ && &whole_ == this) node_.evictor().guard()->unit = nullptr;
+  if (guard_ != nullptr) guard_->unit = nullptr;
 }
+
+bool UnitMemory::is_limited() const { return limited_ && node_.keys().undo_log().can_undo(); }
 
 bool UnitMemory::admits_queue(Node& node, const Transaction& transaction, size_t bytes_before) {
   MemoryGuard* const guard = node.evictor().guard();
@@ -68,96 +69,45 @@ bool UnitMemory::admits_queue(Node& node, const Transaction& transaction, size_t
   return guard->has_room(moved + MemoryRoom::kStep, MemoryRoom::Use::long_argument, false);
 }
 
-// The pending effects turn into the first copy. Only the largest one is in memory beside all of its copies.
-bool UnitMemory::reserve(size_t written, size_t largest, size_t needed_now) {
-  const size_t copies = copies_of_writes(node_), before = whole_.reserved_;
-  whole_.reserved_ = copies == 0 ? 0 : (copies - 1) * written + largest;
-  // The removal has allowed for a replica's input, which takes no memory here. Refusing for it now would lose the data.
-  if (node_.effects().wanted_by(Effects::SinkKind::stream)) whole_.reserved_ -= std::min(written, 2 * moved_);
-  if (node_.evictor().guard()->has_room(needed_now + MemoryRoom::kStep, MemoryRoom::Use::work, false)) return true;
-  whole_.reserved_ = before;
-  return false;
-}
-
-bool UnitMemory::admits_transaction(std::span<const OwnedCommand> commands) {
-  constexpr size_t kMostWordsOfSet = 6;
-  if (!limited_ || !may_write_) return true;
-  std::vector<std::string_view> words;
-  for (const OwnedCommand& queued : commands) {
-    queued.views(words);
-    const CommandTable::Entry* command = node_.look_up(words);
-    if (command == nullptr || !command->spec->has(command::kWrite | command::kMayReplicate)) continue;
-    const WriteCost cost = cost_of_write(*command->spec, words, memory::MutableText::kMappedFrom);
-    written_ += cost.propagated;
-    largest_ = std::max(largest_, cost.propagated);
-    // A single string is about as large as its queued command, and takes over the memory that the previous one has freed.
-    if (command->spec->group != "string" || words.size() > kMostWordsOfSet) stored_ += cost.stored;
-  }
-  if (node_.effects().wanted()) stored_ += written_;
-  return reserve(written_, largest_, stored_);
-}
-
 // A replica queues all writes before it runs the first, so it does not get the memory that they free here. A client's
 // transaction needs no such check, because this node has queued it too.
-bool UnitMemory::fits_replica(const Request& write, size_t bytes) {
+bool UnitMemory::fits_replica(size_t bytes) {
   const size_t overhead = queue_overhead(node_);
   if (overhead == 0) return true;
   queued_ += overhead + 2 * bytes;
-  const bool stores = write.spec().has(command::kDenyOom);
-  has_removed_ |= !stores;
-  // Refusing a store after a removal could lose the data that the script is moving.
-  if (queued_ < checked_ + MemoryRoom::kStep || (stores && has_removed_)) return true;
-  MemoryGuard& guard = *node_.evictor().guard();
+  if (queued_ < checked_ + MemoryRoom::kStep) return true;
   checked_ = queued_;
-  const uint64_t resident = guard.resident_bytes();
-  resident_ = std::max(resident_, resident - std::min<uint64_t>(resident, written_));
-  return guard.budget().fits_request(resident_ + queued_ + MemoryRoom::kStep, true);
+  const uint64_t resident = guard_->resident_bytes(), own = written_ + node_.keys().undo_log().memory_bytes();
+  resident_ = std::max(resident_, resident - std::min(resident, own));
+  return guard_->budget().fits_request(resident_ + queued_ + MemoryRoom::kStep, true);
 }
 
-bool UnitMemory::admits_write(const Request& write) {
-  if (!limited_) return true;
-  const WriteCost cost = cost_of_write(write.spec(), write.args, SIZE_MAX);
-  if (!whole_.fits_replica(write, cost.propagated)) return false;
-  const size_t written = whole_.written_ + cost.propagated, largest = std::max(whole_.largest_, cost.propagated);
-  const size_t needed = cost.stored + cost.propagated;
-  if (needed <= whole_.unasked_) {
-    whole_.unasked_ -= needed;
-  } else if (reserve(written, largest, needed + MemoryRoom::kStep)) {
-    whole_.unasked_ = MemoryRoom::kStep;
-  } else {
-    return false;
-  }
-  whole_.written_ = written;
-  whole_.largest_ = largest;
-  return true;
+bool UnitMemory::admits(const Request& request) {
+  const command::CommandSpec& spec = request.spec();
+  const bool writes = spec.has(command::kWrite | command::kMayReplicate);
+  if (guard_ == nullptr || !writes || spec.has(command::kRunsScript | command::kRunsFunction)) return true;
+  const bool in_script = request.from == Request::From::script;
+  const WriteCost cost = cost_of_write(spec, request.args, in_script ? SIZE_MAX : memory::MutableText::kMappedFrom);
+  if (in_script && !fits_replica(cost.propagated)) return false;
+  written_ += cost.propagated;
+  largest_ = std::max(largest_, cost.propagated);
+  const size_t needed = cost.stored + (node_.effects().wanted() ? cost.propagated : 0);
+  unchecked_ += needed;
+  // The arguments do not show what a command such as SETRANGE takes, nor what the undo log does.
+  const uint64_t used = node_.process().used_memory();
+  if (unchecked_ <= MemoryRoom::kStep && used + needed <= used_at_check_ + MemoryRoom::kStep) return true;
+  unchecked_ = 0;
+  used_at_check_ = used;
+  // The pending effects turn into the first copy. Only the largest one is in memory beside all of its copies.
+  const size_t copies = copies_of_writes(node_);
+  reserved_ = copies == 0 ? 0 : (copies - 1) * written_ + largest_;
+  const bool is_small = used + needed + reserved_ <= used_at_start_ + MemoryRoom::kUnasked;
+  if (is_small) return guard_->has_room(needed + MemoryRoom::kStep, MemoryRoom::Use::small, false);
+  return guard_->has_room(needed + 2 * MemoryRoom::kStep, MemoryRoom::Use::work, false);
 }
 
-bool UnitMemory::admits_removal(const Request& write, size_t read_bytes) {
-  if (!limited_ || write.spec().has(command::kDenyOom)) return true;
-  const size_t read = std::min<size_t>(read_bytes, node_.script_memory());
-  size_t held = read;
-  if (write.spec().name == "del" || write.spec().name == "unlink") {
-    for (const std::string_view key : write.args.subspan(1)) {
-      if (const Entry* entry = node_.keys().find_raw(write.session.db, key))
-        held -= std::min(held, entry->memory_bytes());
-    }
-  }
-  // The extra quarter is for the names and keys of the commands that write the data back.
-  const size_t needed = held + copies_of_writes(node_) * (read + read / 4);
-  if (needed > MemoryRoom::kStep &&
-      !node_.evictor().guard()->has_room(needed + 2 * MemoryRoom::kStep, MemoryRoom::Use::work, false)) {
-    return false;
-  }
-  moved_ = read;
-  return true;
-}
-
-std::optional<std::string> UnitMemory::refusal_to_change(const Request& request) const {
-  if (!request.spec().has(command::kWrite)) return std::nullopt;
-  return fmt::format(
-      "OOM this command was skipped, because an earlier one would have come too close to {}. This "
-      "command changed nothing.",
-      node_.evictor().hard_limit_text());
+bool UnitMemory::has_room_for_undo(size_t bytes) {
+  return guard_ == nullptr || guard_->has_room(bytes, MemoryRoom::Use::small, false);
 }
 
 }  // namespace holdfast::node

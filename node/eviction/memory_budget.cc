@@ -155,7 +155,7 @@ MemoryBudget::Limit MemoryBudget::limit_for_requests() const {
   return {hard_.bytes, std::min(hard_.bytes / 4, std::max(256 * kMegabyte, hard_.bytes / 16))};
 }
 
-// A script that fails keeps its earlier writes. A costly request therefore gets 99% instead of 94%.
+// A costly request gets 99% instead of 94%.
 bool MemoryBudget::fits_request(uint64_t resident, bool costly) const {
   constexpr uint64_t kKernelBytes = 2 * kMegabyte;  // what the kernel charges even a small container for
   const Limit limit = limit_for_requests();

@@ -113,6 +113,7 @@ class Entry {
   friend class Keyspace;
   friend struct EntryDeleter;
   friend class Segment;
+  friend class UndoLog;
 
   // The first four have a word. `embedded` and the numbers behind it are the forms of ValueForm.
   enum class Payload : uint8_t { object, integer, external, beside, embedded };

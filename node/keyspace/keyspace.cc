@@ -37,6 +37,7 @@ Keyspace* Keyspace::open_site_tables() {
 }
 
 void Keyspace::drop_site_tables() {
+  if (undo_ != nullptr) undo_->commit();
   if (site_tables_ != nullptr) site_tables_->flush(-1, Free::lazily);
   site_tables_.reset();
 }
@@ -139,9 +140,7 @@ void Keyspace::remove_expired(int db, Entry& entry) {
   const std::string key(entry.key());
   for (KeyspaceObserver* observer : observers_) observer->expired(db, key);
   before(db, key, &entry);
-  forget_elements(databases_[db], entry);
-  dispose(databases_[db].dict.release(databases_[db].dict.locate(key), Dict::Leaving::for_good),
-          lazy_.expired ? Free::lazily : Free::now);
+  retire(db, release(db, databases_[db].dict.locate(key)), lazy_.expired ? Free::lazily : Free::now);
   ++stats_.expired_keys;
   after(db, key);
 }
@@ -179,7 +178,7 @@ void Keyspace::put(int db, std::string_view key, Value&& value, int64_t expires_
   } else {
     if (!place.entry->is_short_text()) {
       forget_elements(databases_[db], *place.entry);
-      if (reclaimer_ != nullptr && place.entry->may_be_large()) hand_over_value(dict, place);
+      if (place.entry->may_be_large()) hand_over_value(db, place);
     }
     entry = &dict.assign(place, std::move(value), expires_ms == kKeepExpiry ? place.entry->expires_ms() : expires_ms);
     if (!KeyScope::current().no_touch) {
@@ -206,6 +205,7 @@ void Keyspace::replace(int db, const Entry& entry, Value&& value) {
   Dict& dict = databases_[db].dict;
   const Dict::Place place = dict.locate(entry.key());
   before(db, entry.key(), place.entry);
+  if (undo_ != nullptr && undo_->needs(db, entry)) undo_->keep_copy(db, entry.key(), &entry);
   forget_elements(databases_[db], *place.entry);
   const Entry& changed = dict.assign(place, std::move(value), place.entry->expires_ms());
   note_elements(databases_[db], changed);
@@ -219,8 +219,8 @@ void Keyspace::add_object(int db, std::string_view key, Value&& value, size_t ch
   if (mode_ == ExpiryMode::hide) {
     // The table may still hold an expired key of this name, hidden from commands. Replace it silently.
     if (const Dict::Place hidden = dict.locate(key); hidden.entry != nullptr) {
-      forget_elements(databases_[db], *hidden.entry);
-      dict.release(hidden, Dict::Leaving::for_good);
+      if (undo_ != nullptr) undo_->keep_copy(db, key, hidden.entry);
+      release(db, hidden);
     }
   }
   before(db, key, nullptr);
@@ -236,8 +236,9 @@ const Entry& Keyspace::store_unpacked(int db, const Dict::Place& place, Value&& 
 }
 
 void Keyspace::remove_emptied(int db, const Dict::Place& place) {
-  const EntryPtr empty = databases_[db].dict.release(place);
+  EntryPtr empty = databases_[db].dict.release(place);
   after(db, empty->key());
+  if (undo_ != nullptr && undo_->needs(db, *empty)) undo_->keep_removed(db, std::move(empty), false);
 }
 
 const Entry& Keyspace::store_compressed(int db, const Entry& entry, std::string_view compressed) {
@@ -259,6 +260,7 @@ bool Keyspace::set_expiry(int db, std::string_view key, std::optional<WallTime> 
   const Dict::Place place = dict.locate(key);
   if (place.entry == nullptr || (!expires_at && !place.entry->has_expiry())) return false;
   before(db, key, place.entry);
+  if (undo_ != nullptr) undo_->before_move(db, *place.entry, db, key);
   dict.set_expiry(place, expires_at ? std::max(to_unix_ms(*expires_at), kKeepExpiry + 1) : Entry::kNoExpiry);
   ++changes_;
   after(db, key);
@@ -274,11 +276,10 @@ bool Keyspace::erase(int db, std::string_view key, Free how) {
     return false;
   }
   before(db, key, place.entry);
-  forget_elements(databases_[db], *place.entry);
-  EntryPtr gone = dict.release(place, Dict::Leaving::for_good);
+  EntryPtr gone = release(db, place);
   ++changes_;
   after(db, gone->key());
-  dispose(std::move(gone), how);
+  retire(db, std::move(gone), how);
   return true;
 }
 
@@ -289,10 +290,14 @@ void Keyspace::relocate(Database& from, const Dict::Place& source, Database& to,
   const Access access = old->access();
   Entry& entry = to.dict.insert(to.dict.hash(key), key, old->take_value(), expires_ms);
   entry.set_access(access);
-  note_elements(to, entry);
-  if (entry.payload() != Entry::Payload::object || to.dict.cut() != nullptr) return;
-  if (const Dict* table = entry.mutable_object().table(); table != nullptr && table->cut() != nullptr) {
-    to.dict.expect_cut_values();
+  note_arrival(to, entry);
+}
+
+void Keyspace::note_arrival(Database& database, const Entry& entry) {
+  note_elements(database, entry);
+  if (entry.payload() != Entry::Payload::object || database.dict.cut() != nullptr) return;
+  if (const Dict* table = entry.object()->table(); table != nullptr && table->cut() != nullptr) {
+    database.dict.expect_cut_values();
   }
 }
 
@@ -304,10 +309,8 @@ void Keyspace::rename(int db, std::string_view from, std::string_view to) {
   before(db, from, source);
   const Dict::Place target = dict.locate(to);
   before(db, to, target.entry);
-  if (target.entry != nullptr) {
-    forget_elements(databases_[db], *target.entry);
-    dispose(dict.release(target, Dict::Leaving::for_good), lazy_.overwritten ? Free::lazily : Free::now);
-  }
+  if (target.entry != nullptr) retire(db, release(db, target), lazy_.overwritten ? Free::lazily : Free::now);
+  if (undo_ != nullptr) undo_->before_move(db, *source, db, to);
   relocate(databases_[db], dict.locate(from), databases_[db], to);
   ++changes_;
   after(db, from);
@@ -322,6 +325,7 @@ void Keyspace::move(int from_db, std::string_view key, int to_db) {
   HOLDFAST_ASSERT(source.entry != nullptr && from_db != to_db && to.find(key) == nullptr);
   before(from_db, key, source.entry);
   before(to_db, key, nullptr);
+  if (undo_ != nullptr) undo_->before_move(from_db, *source.entry, to_db, key);
   relocate(databases_[from_db], source, databases_[to_db], key);
   ++changes_;
   after(from_db, key);
@@ -353,11 +357,10 @@ void Keyspace::evict(int db, std::string_view key, Free how) {
   const Dict::Place place = dict.locate(key);
   HOLDFAST_ASSERT(place.entry != nullptr);
   before(db, key, place.entry);
-  forget_elements(databases_[db], *place.entry);
-  EntryPtr gone = dict.release(place, Dict::Leaving::for_good);
+  EntryPtr gone = release(db, place);
   ++stats_.evicted_keys;
   after(db, gone->key());
-  dispose(std::move(gone), how);
+  retire(db, std::move(gone), how);
 }
 
 // --- Walking ---
@@ -646,7 +649,46 @@ void Keyspace::end_load() {
   for (Database& database : databases_) database.dict.expect_size(0);
 }
 
+// --- Undoing ---
+
+UndoLog& Keyspace::undo_log() {
+  if (undo_log_ == nullptr) undo_log_ = std::make_unique<UndoLog>(*this);
+  return *undo_log_;
+}
+
+EntryPtr Keyspace::take_out(int db, std::string_view key) {
+  const Dict::Place place = databases_[db].dict.locate(key);
+  if (place.entry == nullptr) return nullptr;
+  before(db, key, place.entry);
+  forget_elements(databases_[db], *place.entry);
+  EntryPtr entry = databases_[db].dict.release(place);
+  after(db, key);
+  return entry;
+}
+
+void Keyspace::put_back(int db, EntryPtr entry) {
+  Database& database = databases_[db];
+  const Entry& stored = *entry;
+  before(db, stored.key(), nullptr);
+  const bool was_absent = database.dict.adopt(database.dict.hash(stored.key()), entry);
+  HOLDFAST_ASSERT(was_absent);
+  note_arrival(database, stored);
+  after(db, stored.key());
+}
+
 // --- Freeing, at once or by the reclaimer ---
+
+// A running snapshot must not take a string that the undo log needs.
+EntryPtr Keyspace::release(int db, const Dict::Place& place) {
+  forget_elements(databases_[db], *place.entry);
+  return databases_[db].dict.release(place, undo_ == nullptr ? Dict::Leaving::for_good : Dict::Leaving::with_value);
+}
+
+void Keyspace::retire(int db, EntryPtr entry, Free how) {
+  if (undo_ != nullptr && undo_->needs(db, *entry))
+    return undo_->keep_removed(db, std::move(entry), how == Free::lazily);
+  dispose(std::move(entry), how);
+}
 
 void Keyspace::dispose(EntryPtr entry, Free how) {
   if (reclaimer_ == nullptr) return;
@@ -656,12 +698,39 @@ void Keyspace::dispose(EntryPtr entry, Free how) {
   reclaimer_->reclaim(freed_from_cut(entry->take_value().take_object()), lazily);
 }
 
-void Keyspace::hand_over_value(Dict& dict, const Dict::Place& place) {
-  if (!worth_reclaiming(*place.entry, lazy_.overwritten)) return;
+void Keyspace::hand_over_value(int db, Dict::Place& place) {
+  Dict& dict = databases_[db].dict;
+  if (undo_ != nullptr && undo_->needs(db, *place.entry)) {
+    EntryPtr old = dict.release(place);
+    dict.insert(place.hash, old->key(), Value::integer(0), old->expires_ms()).set_access(old->access());
+    place = dict.locate(old->key());
+    return undo_->keep_removed(db, std::move(old), lazy_.overwritten);
+  }
+  if (reclaimer_ == nullptr || !worth_reclaiming(*place.entry, lazy_.overwritten)) return;
   if (place.entry->payload() == Entry::Payload::object) {
     reclaimer_->reclaim(freed_from_cut(dict.take_object(place)), lazy_.overwritten);
   } else {
     reclaimer_->reclaim(dict.take_text(place), lazy_.overwritten);
+  }
+}
+
+void Keyspace::dispose(Database& database, Free how) {
+  const size_t keys = database.dict.size();
+  database.expire_cursor = database.sample_cursor = database.compact_cursor = 0;
+  database.unfinished.clear();
+  OtherGarbage queues{.bytes = database.expiring_elements.memory_bytes()};
+  if (!database.expiring_elements.empty() || !database.producers.empty()) {
+    queues.content = std::make_shared<std::pair<ExpiryQueue, ProducerQueue>>(
+        std::exchange(database.expiring_elements, {}), std::exchange(database.producers, {}));
+  }
+  database.json_keys = database.bloom_keys = database.stream_keys = 0;
+  database.average_ttl_ms = 0;
+  database.dict.surrender();
+  if (how == Free::lazily && reclaimer_ != nullptr && worth_reclaiming(database.dict)) {
+    if (queues.content != nullptr) reclaimer_->reclaim(std::move(queues), 0);
+    reclaimer_->reclaim(Dict(std::move(database.dict)), keys);
+  } else {
+    database.dict.clear();
   }
 }
 
@@ -672,24 +741,17 @@ size_t Keyspace::flush(int db, Free how) {
   for (int i = first; i <= last; ++i) {
     Database& database = databases_[i];
     for (KeyspaceObserver* observer : observers_) observer->before_flush(i);
-    const size_t keys = database.dict.size();
-    gone += keys;
-    database.expire_cursor = database.sample_cursor = database.compact_cursor = 0;
-    database.unfinished.clear();
-    OtherGarbage queues{.bytes = database.expiring_elements.memory_bytes()};
-    if (!database.expiring_elements.empty() || !database.producers.empty()) {
-      queues.content = std::make_shared<std::pair<ExpiryQueue, ProducerQueue>>(
-          std::exchange(database.expiring_elements, {}), std::exchange(database.producers, {}));
+    gone += database.dict.size();
+    if (undo_ == nullptr) {
+      dispose(database, how);
+      continue;
     }
-    database.json_keys = database.bloom_keys = database.stream_keys = 0;
-    database.average_ttl_ms = 0;
-    database.dict.surrender();
-    if (how == Free::lazily && reclaimer_ != nullptr && worth_reclaiming(database.dict)) {
-      if (queues.content != nullptr) reclaimer_->reclaim(std::move(queues), 0);
-      reclaimer_->reclaim(Dict(std::move(database.dict)), keys);
-    } else {
-      database.dict.clear();
-    }
+    undo_->add_action(
+        [this, i, how, old = std::exchange(database, Database(database.dict.seed()))](bool undoes) mutable {
+          if (!undoes) return dispose(old, how);
+          flush(i);
+          databases_[i] = std::move(old);
+        });
   }
   changes_ += static_cast<int64_t>(gone);
   return gone;

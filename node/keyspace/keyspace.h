@@ -41,6 +41,7 @@
 #include "node/keyspace/observer.h"
 #include "node/keyspace/producer_queue.h"
 #include "node/keyspace/reclaimer.h"
+#include "node/keyspace/undo_log.h"
 #include "node/types/value.h"
 
 namespace holdfast::node {
@@ -121,12 +122,13 @@ class Keyspace final : public DataSource, public DataLoader {
   // Replaces the value of a present key and keeps its expiry and access.
   void replace(int db, const Entry& entry, Value&& value);
   // Calls `change` with the string of a present key, to change it in place (an integer becomes its text first). Always
-  // counts as a change. Returns the new length.
+  // counts as a change. Returns the new length. `change` may overwrite only `count` bytes from `offset` on, and append more.
   template <class Change>
-  size_t change_bytes(int db, const Entry& entry, Change&& change) {
+  size_t change_bytes(int db, const Entry& entry, Change&& change, size_t offset = 0, size_t count = SIZE_MAX) {
     Dict& dict = databases_[db].dict;
     const Dict::Place place = dict.locate(entry.key());
     before(db, entry.key(), place.entry);
+    if (undo_ != nullptr) undo_->before_edit(db, entry, offset, count);
     size_t length = 0;
     const Entry& changed = dict.change_bytes(place, [&](MutableText& bytes) {
       change(bytes);
@@ -153,6 +155,7 @@ class Keyspace final : public DataSource, public DataLoader {
     HOLDFAST_ASSERT(!place.entry->is_packed());
     Database& database = databases_[db];
     before(db, place.entry->key(), place.entry);
+    const UndoLog::Change recorded(undo_, db, *place.entry);
     size_t changes = 0;
     bool gone = false;
     database.dict.change_object<Type>(place, [&](Type& object) {
@@ -212,6 +215,9 @@ class Keyspace final : public DataSource, public DataLoader {
   void evict(int db, std::string_view key, Free how = Free::now);
   // Empties a database, or all with `db` -1. Returns the number of keys removed.
   size_t flush(int db, Free how = Free::now);
+
+  // Returns the log that can undo all of these changes, from its begin() on.
+  UndoLog& undo_log();
 
   // --- Walking ---
   uint64_t scan(int db, uint64_t cursor, const std::function<void(const Entry&)>& visit) const;
@@ -327,6 +333,8 @@ class Keyspace final : public DataSource, public DataLoader {
   void exchange(Keyspace& other);
 
  private:
+  friend class UndoLog;
+
   struct Database {
     explicit Database(HashSeed seed) : dict(seed) {}
     Dict dict;
@@ -377,13 +385,23 @@ class Keyspace final : public DataSource, public DataLoader {
   void tell_elements_expired(int db, std::string_view key, const std::vector<std::string>& fields, bool gone);
   // Moves a present entry to an absent key.
   void relocate(Database& from, const Dict::Place& source, Database& to, std::string_view key);
+  // Does note_elements() for a value that has had another place, where a snapshot may have begun to write it.
+  static void note_arrival(Database& database, const Entry& entry);
   // Removes an expired key if the mode and the guard allow it, and returns whether it did.
   bool try_remove_expired(int db, Entry& entry);
   void remove_expired(int db, Entry& entry);
+  // Takes an entry out of its table and the queues, for retire().
+  EntryPtr release(int db, const Dict::Place& place);
+  // Frees a removed entry, unless the undo log needs it.
+  void retire(int db, EntryPtr entry, Free how);
   void dispose(EntryPtr entry, Free how);
-  // Hands an entry's value to the reclaimer if it is large. The entry must say may_be_large(), and the caller must assign
-  // another one next.
-  void hand_over_value(Dict& dict, const Dict::Place& place);
+  void dispose(Database& database, Free how);  // leaves it empty
+  // These two undo changes. take_out() returns null if the key is absent, and put_back() requires that.
+  EntryPtr take_out(int db, std::string_view key);
+  void put_back(int db, EntryPtr entry);
+  // Hands an entry's value to the undo log or the reclaimer if it is large. The entry must say may_be_large(), and the caller
+  // must assign another value next. Updates `place`.
+  void hand_over_value(int db, Dict::Place& place);
   // Update the database's queues and its counts of types when an entry is added or removed.
   static void note_elements(Database& database, const Entry& entry) {
     if (entry.may_require_features()) update_queues(database, entry, true);
@@ -431,6 +449,8 @@ class Keyspace final : public DataSource, public DataLoader {
   KeyspaceStats stats_;
   ExpiryGuard* expiry_guard_ = nullptr;
   std::unique_ptr<Keyspace> site_tables_;
+  std::unique_ptr<UndoLog> undo_log_;
+  UndoLog* undo_ = nullptr;  // the same, while it records
 };
 
 }  // namespace holdfast::node

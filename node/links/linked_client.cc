@@ -9,6 +9,7 @@
 #include "common/link/certified_users.h"
 #include "common/link/client_id.h"
 #include "common/server/certificate_logins.h"
+#include "node/engine/atomic_unit.h"
 #include "node/engine/blocking.h"
 #include "node/engine/client_state.h"
 #include "node/engine/evictor.h"
@@ -364,7 +365,13 @@ void LinkedClient::run_queued(std::span<const std::string_view> args, const std:
 void LinkedClient::note_read(std::span<const std::string_view> args, size_t begin, bool in_exec) {
   if (replaying() || session().reply_mode != server::ReplyMode::on || !links_.may_abridge()) return;
   std::string request = reproducing_request(node_, session(), args, in_exec);
-  if (!request.empty()) end().add_read({begin, payload_bytes() - begin, std::move(request)});
+  if (request.empty()) return;
+  auto add = [this, read = link::Read{begin, payload_bytes() - begin, std::move(request)}]() mutable {
+    end().add_read(std::move(read));
+  };
+  // A transaction that is undone loses its replies.
+  AtomicUnit* const unit = in_exec ? node_.atomic_unit() : nullptr;
+  unit != nullptr ? unit->defer(std::move(add)) : add();
 }
 
 // After a write such as the HSET that follows an HGETALL, no node could reproduce the reply. The reads therefore get a

@@ -30,6 +30,7 @@ class ClearIndex {
   bool contains(Key key) const { return keys_.contains(key); }
   // Empties the index whenever metadata settles, so that it does not outlive the spent cells.
   void set_horizon(Round horizon);
+  void forget_all() { keys_.clear(); }
 
  private:
   struct Indexed {

@@ -315,6 +315,13 @@ void SiteMachine::end_transaction() {
   site_.env.propagate(site_.record.finish(site_.state));
 }
 
+// The outboxes keep their names, which only makes them send those keys' earlier metadata again.
+void SiteMachine::writes_undone() {
+  site_.edits.clears.forget_all();
+  site_.record.state_changed();
+  if (continuity_.undelivered) continuity_.undelivered->share_again();
+}
+
 void SiteMachine::evict(Key key) {
   const bool is_outdated = continuity_.must_purge && continuity_.undelivered->outdated().may_contain(key);
   KeyEditor editor = open_editor(key);

@@ -85,6 +85,8 @@ class SiteMachine {
   void free_expired(Key key);
   // Propagates the state record with which every transaction that changes data must end.
   void end_transaction();
+  // The store has lost its latest transactions, and their records were not propagated.
+  void writes_undone();
   // Queues a publication for each peer that can take it now, and drops it for the others. This may occur at any time.
   void forward(const Publication& publication);
 

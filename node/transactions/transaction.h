@@ -96,9 +96,6 @@ class Transaction {
     flags_ |= command_flags;
     common_flags_ &= command_flags;
   }
-  // Records that a command may be refused for its memory after an earlier one has written.
-  void require_rehearsal() { needs_rehearsal_ = true; }
-  bool needs_rehearsal() const { return needs_rehearsal_; }
   // The database that the last queued SELECT names, against which a user's permissions are checked while queueing.
   std::optional<int> selected_db() const { return selected_db_; }
   void select_db(int db) { selected_db_ = db; }
@@ -129,7 +126,7 @@ class Transaction {
   void discard() {
     queued_.clear();
     queued_bytes_ = 0;
-    open_ = refused_ = needs_rehearsal_ = false;
+    open_ = refused_ = false;
     selected_db_.reset();
     flags_ = 0;
     common_flags_ = UINT64_MAX;
@@ -148,7 +145,6 @@ class Transaction {
   bool open_ = false;
   bool refused_ = false;
   bool stale_ = false;
-  bool needs_rehearsal_ = false;
 };
 
 }  // namespace holdfast::node

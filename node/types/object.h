@@ -66,6 +66,10 @@ class Object {
   virtual std::unique_ptr<Object> freeze() { return clone(); }
   // From now on, reports to `account` the memory that only the last result of freeze() still needs.
   virtual void report_to(const memory::CloneAccount& account) { (void)account; }
+  // Returns whether the object reports the parts that it changes to UndoLog::Change. If not, the log clones it.
+  virtual bool restores_parts() const { return table() != nullptr; }
+  // Undoes the change of one such part, which has a name, a text and a number. The latest change comes first.
+  virtual void restore(const Entry& part, int64_t number, bool existed) { (void)part, (void)number, (void)existed; }
   // Moves the object's own block if it lies in a sparse slab. Returns the object's new address, or null if it did not
   // move.
   virtual Object* relocate(Compaction& work) {

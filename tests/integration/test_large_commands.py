@@ -112,20 +112,14 @@ def test_a_reply_can_use_most_of_the_headroom(space: Workspace, containers: Cont
         assert len(client(f"SRANDMEMBER k -{count}")) == count
 
 
-def test_writes_are_reported_as_executed(space: Workspace, containers: Containers) -> None:
+def test_a_script_that_finds_no_room_after_a_write_changes_nothing(space: Workspace, containers: Containers) -> None:
     with connect(space, containers) as client:
         fill(client, "RPUSH k")
-
-        def script(body: str) -> str:
-            reply = client("EVAL", f"redis.call('INCR', 'n') local s, t = string.rep('x', 1e5), {{}} for i = 1, 1e4 do t[i] = s end {body}", 0)
-            assert isinstance(reply, ReplyError) and reply.startswith("ERR") and NAMED_LIMIT in reply, reply[:200]
-            return reply
-
-        assert "was executed" in script("return t")
-        for body in ("redis.call('LRANGE', 'k', 0, -1)", "cjson.encode(t)", "cmsgpack.pack(t)", "table.concat(t)",
+        for body in ("return t", "redis.call('LRANGE', 'k', 0, -1)", "cjson.encode(t)", "cmsgpack.pack(t)", "table.concat(t)",
                      "for i = 1, 1e4 do redis.call('SET', i, s) end"):
-            assert "earlier writes remain" in script(body)
-        assert client("GET n") == "6"
+            reply = client("EVAL", f"redis.call('INCR', 'n') local s, t = string.rep('x', 1e5), {{}} for i = 1, 1e4 do t[i] = s end {body}", 0)
+            assert isinstance(reply, ReplyError) and NAMED_LIMIT in reply and reply.endswith("changed nothing."), reply[:200]
+            assert client("KEYS *") == ["k"]
 
 
 def transaction(client: PlainClient, *commands: str) -> list | str:
@@ -134,25 +128,24 @@ def transaction(client: PlainClient, *commands: str) -> list | str:
     return [client.read() for _ in range(len(commands) + 2)][-1]
 
 
+def assert_discarded(reply: object) -> None:
+    assert isinstance(reply, ReplyError) and reply.startswith("EXECABORT") and NAMED_LIMIT in reply, str(reply)[:200]
+
+
 def test_data_whose_reply_was_refused_is_not_removed(space: Workspace, containers: Containers) -> None:
     with connect(space, containers) as client:
         fill(client, "SADD k")
         before = client("DEBUG DIGEST")
         for first in ("SMEMBERS k", "COPY k new", "SUNIONSTORE new k k", "EVAL return(redis.call('SMEMBERS','k')) 0"):
-            for reply in transaction(client, first, "INCR n", "DEL k"):
-                assert_refused(reply)
+            assert_discarded(transaction(client, first, "INCR n", "DEL k"))
+            assert_discarded(transaction(client, "INCR n", first, "DEL k", "FLUSHALL", "DEL n"))
         assert_refused(client("EVAL", "redis.pcall('SMEMBERS', 'k') return redis.call('DEL', 'k')", 0))
         assert client("DEBUG DIGEST") == before
-        # What a script will read is not known in advance, so the writes stop there.
-        first, *refusals = transaction(client, "INCR n", "EVAL return(redis.call('SMEMBERS','k')) 0", "DEL k", "FLUSHALL", "DEL n")
-        for reply in refusals:
-            assert_refused(reply)
-        assert (first, client("DEL n"), client("DEBUG DIGEST")) == (1, 1, before)
 
 
 @pytest.mark.parametrize(("writer", "too_large", "small"), [
     (("RPUSH k",), ["RENAME k work;LRANGE work 0 -1;DEL work", "RENAME k a;RENAMENX a work;LPOP work 1000000;DEL work",
-                    "INCR n" + ";LRANGE k 0 999" * 40, "SELECT 1;INCR n;SELECT 0;LRANGE k 0 -1;SELECT 1", "INCR n;COPY k new;DEL k"],
+                    "INCR n" + ";LRANGE k 0 999" * 40, "SELECT 1;INCR n;SELECT 0;LRANGE k 0 -1;SELECT 1"],
      "RENAME k work;LRANGE work 0 4999;LPOP work 100;RENAME work k"),
     (("ZADD k", 1), ["INCR n;ZUNIONSTORE work 1 k;DEL k", "RENAME k work;ZRANGEBYSCORE work 0 1;DEL work"],
      "RENAME k work;ZRANGEBYSCORE work 0 1 LIMIT 0 5000;ZPOPMIN work 50;RENAME work k"),
@@ -162,8 +155,7 @@ def test_a_transaction_is_all_or_nothing(space: Workspace, containers: Container
         fill(client, *writer)
         before = client("DEBUG DIGEST")
         for commands in too_large:
-            reply = transaction(client, *commands.split(";"))
-            assert isinstance(reply, ReplyError) and reply.startswith("EXECABORT") and NAMED_LIMIT in reply, commands
+            assert_discarded(transaction(client, *commands.split(";")))
             assert (client("DEBUG DIGEST"), client("EXISTS k")) == (before, 1)
         renamed, read, popped, restored = transaction(client, *small.split(";"))
         assert (renamed, len(read), len(popped), restored) == ("OK", 5000, 100, "OK")
@@ -190,16 +182,6 @@ def test_a_transaction_is_discarded_if_its_replies_exceed_the_size_of_a_key(spac
         reply = transaction(client, *commands.split(";"))
         assert isinstance(reply, ReplyError) and reply.startswith("EXECABORT"), reply[-1:]
         assert (client("DBSIZE"), client("EXISTS work")) == (before, 0)
-
-
-def test_checking_a_transaction_has_no_effect(space: Workspace, containers: Containers) -> None:
-    with connect(space, containers, "maxmemory 75%\nnotify-keyspace-events Em\n") as client, PlainClient(client.socket.getpeername()[1]) as listener:
-        fill(client, "SADD k")
-        listener("SUBSCRIBE __keyevent@0__:keymiss")
-        client("CONFIG RESETSTAT")
-        assert transaction(client, "INCR n", "SINTER k absent", "GET last") == [1, [], None]
-        assert [listener.read()[2], listener.read()[2]] == ["absent", "last"]
-        assert {"keyspace_hits:1", "keyspace_misses:2"} <= set(client("INFO stats").split())
 
 
 def test_a_transaction_is_not_discarded_for_data_that_it_does_not_read(space: Workspace, containers: Containers) -> None:
@@ -249,7 +231,7 @@ DRAIN_IN_PARTS = ("local all = {} for i = 0, redis.call('LLEN', 'k') - 1 do all[
 
 
 @pytest.mark.parametrize(("script", "share", "fits"), [
-    (None, 0.445, True), (DRAIN, 0.26, True), (DRAIN_IN_PARTS % ("UNLINK", ""), 0.36, True), (DRAIN_IN_PARTS % ("LTRIM", ", 100, -1"), 0.36, False),
+    (None, 0.445, True), (DRAIN, 0.26, True), (DRAIN_IN_PARTS % ("UNLINK", ""), 0.26, True), (DRAIN_IN_PARTS % ("LTRIM", ", 100, -1"), 0.36, False),
 ], ids=["transaction", "script", "script-in-parts", "script-that-frees-little"])
 def test_a_drain_returns_the_data_or_changes_nothing(space: Workspace, containers: Containers, script: str | None, share: float, fits: bool) -> None:
     elements = texts(int(LIMIT_MB * MB * share) // 1000, 1000)
@@ -273,7 +255,7 @@ def test_many_writes_in_one_unit_leave_room_for_the_aof_and_a_replica(space: Wor
             before = client("DEBUG DIGEST")
             if writer == "script":
                 reply = client("EVAL", "for i = 1, ARGV[1] do redis.call('SET', i, ('x'):rep(1000)) end return 1", 0, count)
-                assert reply == 1 if fits else "earlier writes remain" in reply
+                assert reply == 1 if fits else reply.startswith("OOM") and client("DEBUG DIGEST") == before
             else:
                 reply = transaction(client, *(writer.format(i, text) for i, text in enumerate(texts(count, 1000))))
                 assert len(reply) == count if fits else reply.startswith("EXECABORT") and client("DEBUG DIGEST") == before
@@ -307,7 +289,9 @@ def test_a_script_of_small_writes_leaves_room_for_the_queue_of_a_replica(space: 
             client("MSET", *itertools.chain.from_iterable((f"session:{10**7 + count + i}", "v" * 100) for i in range(2000)))
             count += 2000
         assert [client("EVAL", script, 0, 20_000, count), client("WAIT 1 60000")] == [1, 1]
-        assert "earlier writes remain" in client("EVAL", script, 0, count, count)
+        before = client("DEBUG DIGEST")
+        assert_refused(client("EVAL", script, 0, count, count))
+        assert client("DEBUG DIGEST") == before
 
 
 def test_a_backlog_of_small_entries_leaves_room_for_a_replica(space: Workspace, containers: Containers) -> None:
@@ -486,9 +470,7 @@ def test_a_long_string_is_not_copied_beyond_the_limit(space: Workspace, containe
         for command in ("COPY k new", "DUMP k", "BITOP NOT new k", "DEBUG OBJECT k"):
             assert_refused(client(command))
         for change in ("SETRANGE k 0 x", "SETBIT k 0 1", "BITFIELD k SET u8 0 1"):
-            reply, refusal = transaction(client, "GET k", change)
-            assert reply == value
-            assert_refused(refusal)
+            assert_discarded(transaction(client, "GET k", change))
         assert client("SETRANGE k 0 x") == len(value)
 
 

@@ -8,6 +8,7 @@
 #include "node/commands/support/arguments.h"
 #include "node/commands/support/scan_options.h"
 #include "node/commands/support/working_memory.h"
+#include "node/engine/atomic_unit.h"
 #include "node/engine/flush_waits.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
@@ -136,14 +137,17 @@ void flush_databases(Call& call, int db) {
   if (call.cells != nullptr) return finish_flush_at_site(call);
   call.keys.flush(db, would_delay_others(call.keys, db) ? Keyspace::Free::lazily : *how);
   call.force_propagation();
-  if (call.origin != Origin::log) {
-    call.node.role_control().flushed(db < 0);
-    if (db < 0) call.node.persistence().flushed_all();
-  }
   call.reply.ok();
-  if (*how == Keyspace::Free::lazily || call.origin != Origin::client) return;
+  if (call.origin == Origin::log) return;
   const RunningScript* script = call.node.running_script();
-  call.node.flush_waits().begin(script != nullptr ? script->client() : call.session);
+  const bool waits = *how == Keyspace::Free::now && call.origin == Origin::client;
+  const auto report = [&node = call.node, &client = script != nullptr ? script->client() : call.session, db, waits] {
+    node.role_control().flushed(db < 0);
+    if (db < 0) node.persistence().flushed_all();
+    if (waits) node.flush_waits().begin(client);
+  };
+  AtomicUnit* const unit = AtomicUnit::of(call);
+  unit != nullptr ? unit->defer(report) : report();
 }
 
 void flushdb(Call& call) { flush_databases(call, call.db()); }

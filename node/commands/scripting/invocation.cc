@@ -3,6 +3,7 @@
 #include "common/base/text.h"
 #include "node/cluster/slots/slot.h"
 #include "node/commands/support/arguments.h"
+#include "node/engine/atomic_unit.h"
 #include "node/engine/evictor.h"
 #include "node/engine/running_script.h"
 
@@ -24,13 +25,14 @@ bool refuse_inside_script(Call& call) {
   return true;
 }
 
-// Lua's error says neither which limit the script has reached, nor what became of its writes.
-static void explain_memory_error(Call& call, size_t reply_begin, bool found_no_room, bool changed_data) {
+// Lua's error does not say which limit the script has reached. Redis has no such limits, so they must not leave a script half done.
+static void take_memory_error(Call& call, size_t reply_begin, bool found_no_room) {
   const std::string_view reply = std::string_view(call.reply.buffer()).substr(reply_begin);
   if (call.reply.refused() || !reply.starts_with("-ERR") || !reply.contains("not enough memory script: ")) return;
-  const std::string error = fmt::format("{} The script has reached {}.{}", reply.substr(1, reply.size() - 3),
-                                        found_no_room ? call.node.evictor().hard_limit_text() : "'script-memory-limit'",
-                                        changed_data ? " Its earlier writes remain." : "");
+  const std::string error =
+      fmt::format("{} The script has reached {}.", reply.substr(1, reply.size() - 3),
+                  found_no_room ? call.node.evictor().hard_limit_text() : "'script-memory-limit'");
+  if (AtomicUnit* whole = AtomicUnit::of(call)) whole->refuse(error + " This command changed nothing.");
   call.reply.take_back(reply_begin);
   call.reply.error(error);
 }
@@ -48,10 +50,14 @@ void run_program(Call& call, scripting::Interpreter& interpreter, const scriptin
   rights.crosses_slots = !flags.declared || flags.allow_cross_slot_keys;
   if (keys > 0 && call.node.cluster() != nullptr) rights.slot = cluster::slot_of(words[0]);
   RunningScript running(call, program, rights);
+  AtomicUnit unit(call, !rights.read_only);
   const size_t begin = call.reply.buffer().size();
   call.ran_script = true;
   if (!interpreter.run(program, {words.first(keys), words.subspan(keys)}, running, call.reply))
-    explain_memory_error(call, begin, interpreter.state().found_no_room(), running.has_changed_data());
+    take_memory_error(call, begin, interpreter.state().found_no_room());
+  if (AtomicUnit* whole = AtomicUnit::of(call); whole != nullptr && call.reply.refused())
+    whole->refuse(call.node.evictor().request_refusal());
+  if (!unit.finish()) call.reply.error(*unit.refusal());
   call.error_counted = running.has_counted(std::string_view(call.reply.buffer()).substr(begin));
   // A script that may write can decide not to, on the basis of what it has read.
   const bool confirms = !rights.read_only && call.origin == Origin::client && ExecutionUnit::confirm_primary(call.node);

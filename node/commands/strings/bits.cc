@@ -62,7 +62,7 @@ void setbit(Call& call) {
   const std::string_view bytes = entry->value().bytes(scratch);
   const bool old = bit_at(bytes, *offset);
   if (old != (*on == 1) || (*offset >> 3) >= bytes.size()) {
-    call.keys.change_bytes(call.db(), *entry, write);
+    call.keys.change_bytes(call.db(), *entry, write, *offset >> 3, 1);
     call.notify(kNotifyString, "setbit", call.args[1]);
   } else {
     call.keys.make_raw(call.db(), *entry);

@@ -40,7 +40,7 @@ void append(Call& call) {
     call.keys.make_raw(call.db(), *entry);
   } else {
     if (!record_string_edit(call, key, length + more.size())) return;
-    length = call.keys.change_bytes(call.db(), *entry, [&](MutableText& bytes) { bytes += more; });
+    length = call.keys.change_bytes(call.db(), *entry, [&](MutableText& bytes) { bytes += more; }, length, 0);
   }
   call.notify(kNotifyString, "append", key);
   call.reply.integer(static_cast<int64_t>(length));
@@ -98,7 +98,7 @@ void setrange(Call& call) {
     call.notify(kNotifyString, "setrange", key);
     return call.reply.integer(static_cast<int64_t>(end));
   }
-  const size_t length = call.keys.change_bytes(call.db(), *entry, write);
+  const size_t length = call.keys.change_bytes(call.db(), *entry, write, static_cast<size_t>(*offset), patch.size());
   call.notify(kNotifyString, "setrange", key);
   call.reply.integer(static_cast<int64_t>(length));
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "node/engine/atomic_unit.h"
 #include "node/engine/evictor.h"
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"
@@ -12,10 +13,12 @@ namespace {
 
 std::string near_limit(Node& node) { return fmt::format("come too close to {}", node.evictor().hard_limit_text()); }
 
-Result<> memory_refusal(std::string_view purpose, uint64_t more, std::string_view reason,
+Result<> memory_refusal(const Call& call, std::string_view purpose, uint64_t more, std::string_view reason,
                         std::string_view advice = "") {
-  return fail("OOM not enough memory for {}: another {} bytes would {}. This command changed nothing.{}", purpose, more,
-              reason, advice);
+  Result<> refusal = fail("OOM not enough memory for {}: another {} bytes would {}. This command changed nothing.{}",
+                          purpose, more, reason, advice);
+  if (AtomicUnit* unit = AtomicUnit::of(call)) unit->refuse(refusal.error().text);
+  return refusal;
 }
 
 // A filter's bitmap becomes resident only as it fills, so the allocated memory counts too.
@@ -57,7 +60,8 @@ Result<> check_memory(const Call& call, std::string_view purpose, uint64_t more,
   Node& node = call.node;
   // As in Redis, maxmemory does not stop a script halfway.
   const bool halfway = node.running_script() != nullptr && node.running_script()->has_changed_data();
-  if (!halfway && !fits_max_memory(node, more, present)) return memory_refusal(purpose, more, "exceed 'maxmemory'");
+  if (!halfway && !fits_max_memory(node, more, present))
+    return memory_refusal(call, purpose, more, "exceed 'maxmemory'");
 
   Evictor& evictor = node.evictor();
   const uint64_t used = node.process().used_memory();
@@ -73,17 +77,18 @@ Result<> check_memory(const Call& call, std::string_view purpose, uint64_t more,
   }
   // Evicting afterwards would be too late, because evicted keys free their pages only after compaction.
   if (!budget.enabled() || !evictor.may_evict() || !budget.request_room(more, node.clock().now())) {
-    return memory_refusal(purpose, more, near_limit(node));
+    return memory_refusal(call, purpose, more, near_limit(node));
   }
   evictor.start_in_background();
-  return memory_refusal(purpose, more, near_limit(node), " The node is making room, so try again in a few seconds.");
+  return memory_refusal(call, purpose, more, near_limit(node),
+                        " The node is making room, so try again in a few seconds.");
 }
 
 Result<> check_temporary_memory(const Call& call, std::string_view purpose, uint64_t more) {
   if (more <= kUncheckedBytes || call.origin != Origin::client) return {};
   const MemoryGuard* guard = call.node.evictor().guard();
   if (guard == nullptr || fits_budget(guard->budget(), call.node.process().used_memory(), more)) return {};
-  return memory_refusal(purpose, more, near_limit(call.node));
+  return memory_refusal(call, purpose, more, near_limit(call.node));
 }
 
 }  // namespace holdfast::node

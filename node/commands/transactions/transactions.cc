@@ -1,13 +1,11 @@
 // MULTI, EXEC, DISCARD, WATCH, UNWATCH. Node::execute queues the commands in between.
 #include "common/command/command_replies.h"
 #include "node/engine/admission.h"
+#include "node/engine/atomic_unit.h"
 #include "node/engine/client_state.h"
-#include "node/engine/evictor.h"
 #include "node/engine/execution_unit.h"
 #include "node/engine/link_control.h"
 #include "node/engine/node.h"
-#include "node/engine/rehearsal.h"
-#include "node/engine/unit_memory.h"
 #include "node/transactions/watch_table.h"
 
 namespace holdfast::node {
@@ -20,7 +18,7 @@ void multi(Call& call) {
   call.reply.ok();
 }
 
-void run_one_queued(Call& exec, ExecutionUnit& unit, const UnitMemory& room, std::span<const std::string_view> args) {
+void run_one_queued(Call& exec, ExecutionUnit& unit, std::span<const std::string_view> args) {
   CommandTable::Entry* command = exec.node.look_up(args);
   if (command == nullptr) {  // renamed or removed since it was queued
     return exec.reply.error(command::lookup_error_text(exec.node.table().lookup_error(args), args));
@@ -28,7 +26,7 @@ void run_one_queued(Call& exec, ExecutionUnit& unit, const UnitMemory& room, std
   const Request request(exec.session, args, *command, exec.origin, Request::From::queue);
   if (exec.origin == Origin::client) {
     if (const auto refused = exec.node.admission().refusal(request)) return exec.reply.error(*refused);
-    if (const auto refused = room.refusal(request)) return exec.reply.error(*refused);
+    if (AtomicUnit* whole = AtomicUnit::of(exec); whole != nullptr && !whole->admits(request)) return;
   }
   const size_t reply_begin = exec.reply.buffer().size();
   if (exec.session.link == nullptr) {
@@ -41,16 +39,19 @@ void run_one_queued(Call& exec, ExecutionUnit& unit, const UnitMemory& room, std
   }
 }
 
-void run_queued(Call& exec, std::vector<OwnedCommand>& commands, const UnitMemory& room) {
-  exec.reply.array(commands.size());
+void run_queued(Call& exec, std::vector<OwnedCommand>& commands, bool may_write) {
   ExecutionUnit unit(exec);
+  AtomicUnit whole(exec, may_write);
+  exec.reply.array(commands.size());
   std::vector<std::string_view> args;
   for (OwnedCommand& slot : commands) {
+    if (whole.refusal()) break;
     OwnedCommand queued = std::move(slot);  // The next command can reuse its memory.
     queued.views(args);
     const memory::TextOffer offer(queued.texts());
-    run_one_queued(exec, unit, room, args);
+    run_one_queued(exec, unit, args);
   }
+  if (!whole.finish()) exec.reply.error("EXECABORT Transaction discarded because of: " + *whole.refusal());
   exec.reply_dependence = unit.reply_dependence();
 }
 
@@ -60,10 +61,6 @@ void exec(Call& call) {
   const bool refused = transaction.refused();
   const bool stale = transaction.stale() || WatchTable::expired_since_watch(transaction, call.keys);
   const bool may_write = (transaction.flags() & (command::kWrite | command::kMayReplicate)) != 0;
-  const bool is_large = transaction.queued_bytes() > resp::MemoryRoom::kStep;
-  // Even a read before the first write can take the room that large writes were admitted for.
-  const bool rehearses =
-      transaction.needs_rehearsal() || (is_large && may_write && (transaction.flags() & command::kReadonly) != 0);
   std::vector<OwnedCommand> commands = transaction.take();
   call.node.watches().unwatch(transaction);
   if (refused) {
@@ -74,12 +71,7 @@ void exec(Call& call) {
   }
   if (stale) return call.reply.null_array();
   call.no_propagation();  // the queued commands propagate themselves
-  UnitMemory room(call.node, call.origin, may_write);
-  if ((is_large && !room.admits_transaction(commands)) ||
-      (rehearses && !rehearse(call, commands, room.stored_bytes()))) {
-    return call.reply.error("EXECABORT Transaction discarded because of: " + call.node.evictor().request_refusal());
-  }
-  run_queued(call, commands, room);
+  run_queued(call, commands, may_write);
 }
 
 void discard(Call& call) {

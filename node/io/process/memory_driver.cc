@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <string_view>
-#include <thread>
 #include <utility>
 
 #include "common/log/log.h"
@@ -65,7 +64,8 @@ MemoryDriver::MemoryDriver(boost::asio::io_context& io, const Parts& parts) : pa
     if (budget_.pressure_at(resident) == MemoryPressure::none && budget_.fits_request(resident + bytes / 4, false))
       return plenty;
     if (bytes <= kStep || (bytes <= kUnasked && fits_small_request(block + kStep))) return scarce;
-    return fits_request(block + kStep, unit_may_write()) ? scarce : none;
+    const bool is_unlimited = unit != nullptr && !unit->is_limited();
+    return is_unlimited || fits_request(block + kStep, unit != nullptr) ? scarce : none;
   });
 }
 
@@ -125,31 +125,18 @@ bool MemoryDriver::fits_small_request(uint64_t bytes) {
   return budget_.fits_small_request(resident_bound(bytes));
 }
 
-bool MemoryDriver::unit_may_write() const { return unit != nullptr && unit->may_write(); }
-
-// Blocks the executor, so it is only for a script that would otherwise fail.
-void MemoryDriver::await_lazy_free(uint64_t bytes) const {
-  Node& node = parts_.node;
-  const Instant end = node.clock().now() + MemoryBudget::kPatience;
-  for (const PendingGarbage garbage(node.keys().reclaimer()); !garbage.freed() && node.clock().now() < end;) {
-    if (fits_request(bytes, true)) return;
-    std::this_thread::sleep_for(kCheckPeriod);
-  }
-}
-
 // Refusing input disconnects its client, and the reply of a write may be the only copy of what it has removed.
 bool MemoryDriver::has_room(size_t bytes, Use use, bool short_before) {
+  if (unit != nullptr && !unit->is_limited()) return true;
   if (use == Use::small && !output_crowds() && fits_small_request(bytes)) return true;
   const bool writes = KeyScope::current().author != 0;
-  const bool costly = use == Use::long_argument || (use != Use::work && writes) || unit_may_write();
+  const bool costly = use == Use::long_argument || (use != Use::work && writes) || unit != nullptr;
   // Each further read of a long transaction would measure again, only to get the same answer.
   if (!costly) return !short_before && fits_request(bytes, false);
   if (fits_request(bytes, true)) return true;
   RunningScript* const script = parts_.node.running_script();
   if (script == nullptr) return false;
-  // A script that returns what it has deleted needs the memory of that data.
   script->release_last_reply();
-  if (script->has_changed_data()) await_lazy_free(bytes);
   return fits_request(bytes, true);
 }
 

@@ -63,8 +63,6 @@ class MemoryDriver final : public MemoryGuard {
   bool output_crowds() const;
   uint64_t resident_after_purge(uint64_t planned);
   bool fits_request(uint64_t bytes, bool costly) const;
-  void await_lazy_free(uint64_t bytes) const;
-  bool unit_may_write() const;
   bool must_wait(const server::Session& session, MemoryBudget::Growth growth) const;
   void check_soon();
   void release();

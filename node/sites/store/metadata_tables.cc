@@ -116,7 +116,15 @@ std::string_view MetadataTables::field_of(sites::Cell cell) {
   return field_.append(cell.name);
 }
 
+// The keyspace does not see what is done to its tables directly.
+void MetadataTables::prepare_undo() {
+  const Entry* entry = place().entry;
+  UndoLog& log = data_.site_tables()->undo_log();
+  if (log.can_undo()) log.keep_copy(metadata_table(key_.db), key_.name, entry);
+}
+
 void MetadataTables::store(Value&& value) {
+  prepare_undo();
   if (place().entry != nullptr) {
     table().assign(*place_, std::move(value), Entry::kNoExpiry);
   } else {
@@ -128,6 +136,7 @@ void MetadataTables::store(Value&& value) {
 
 void MetadataTables::store_header(std::string_view bytes) {
   if (!bytes.empty()) return store(Value::borrowed_bytes(bytes, false));
+  prepare_undo();
   if (place().entry != nullptr) table().release(*place_, Dict::Leaving::for_good);
   place_.reset();
 }

@@ -51,6 +51,7 @@ class MetadataTables {
   Dict& table();
   const Dict::Place& place();
   std::string_view header_of(const Entry& entry);
+  void prepare_undo();
   void store(Value&& value);
   void store_header(std::string_view bytes);
   template <class Change>

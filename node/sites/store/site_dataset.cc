@@ -145,6 +145,12 @@ void SiteDataset::end_merge() {
   node_.server().request_turn_end();
 }
 
+void SiteDataset::writes_undone() {
+  parts().has_marked_format = false;
+  parts().store.metadata().recount();
+  if (machine_ != nullptr) machine_->writes_undone();
+}
+
 // --- The site state.
 
 void SiteDataset::state_changed() {

@@ -80,6 +80,7 @@ class SiteDataset final : public SiteData, private ExpiryGuard {
   bool records_changes() const override;
   void evicting(int db, std::string_view key) override;
   void end_removals() override;
+  void writes_undone() override;
 
  private:
   struct Parts;
