@@ -67,9 +67,9 @@ def test_a_member_archives_to_a_disk_and_then_through_rclone() -> None:
         # A mount that fails at first, as a network disk does when it is late, is tried again.
         host.run(f"""
             systemctl stop {UNIT}; umount /srv/disk
-            echo '/dev/null /srv/disk ext4 noauto' >/etc/fstab; systemctl daemon-reload
+            echo 'nas /srv/disk absentfs noauto' >/etc/fstab; systemctl daemon-reload
             systemctl start --no-block {UNIT}""")
-        poll(lambda: "Failed to mount" in host.run("journalctl -u srv-disk.mount"), 30, "the mount fails", 0.2)
+        poll(lambda: "absentfs" in host.run("journalctl -u srv-disk.mount"), 30, "the mount fails", 0.2)
         host.run("echo '/srv/real /srv/disk none bind,noauto' >/etc/fstab; systemctl daemon-reload")
         poll(lambda: host.run(f"systemctl is-active {UNIT}", check=False) == "active\n", 60, "the archiver starts again", 0.2)
 
