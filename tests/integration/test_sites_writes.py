@@ -25,7 +25,7 @@ CONCURRENT = [
     ("", "SET @ a", "SET @ b", "GET @", "b"),
     ("SET @ x", "APPEND @ a", "APPEND @ b", "GET @", "xb"),
     ("SET @ xx", "SETRANGE @ 0 a", "SETRANGE @ 1 b", "GET @", "xb"),
-    ('JSON.SET @ $ {"a":1,"b":1}', "JSON.NUMINCRBY @ $.a 1", "JSON.SET @ $.b 5", "JSON.GET @", '{"a":1,"b":5}'),
+    ('JSON.SET @ $ {"a":1,"b":1}', "JSON.SET @ $.a 2", "JSON.SET @ $.b 5", "JSON.GET @", '{"a":1,"b":5}'),
     # Counters
     ("", "INCR @", "DECRBY @ 5", "GET @", "-4"),
     ("SET @ 10", "INCREX @ BYINT 5 UBOUND 12 SATURATE", "INCREX @ BYFLOAT 0.5", "GET @", "12.5"),
@@ -127,6 +127,48 @@ def test_concurrent_writes_merge_as_documented(sites: Sites) -> None:
         assert [(row, reply) for row, reply in zip(CONCURRENT, pipeline(node, column(3))) if reply != row[4]] == []
 
 
+# The data before a partition, two writes that commute on a single server, and a read. The first write has the larger effect.
+COMMUTING = [
+    ("", "ZADD @ GT 900 m", "ZADD @ GT 100 m", "ZSCORE @ m"),
+    ("ZADD @ 999 m", "ZADD @ XX LT CH 100 m", "ZADD @ lt 900 m", "ZSCORE @ m"),
+    ("ZADD @ 1 m", "ZADD @ GT INCR 9 m", "ZADD @ GT INCR 1 m", "ZSCORE @ m"),
+    (f"SET @ a EXAT {FAR}", f"EXPIREAT @ {FAR + 9} GT", f"PEXPIREAT @ {FAR + 1}000 XX GT", "EXPIRETIME @"),
+    ("SET @ a", "EXPIRE @ 9000 LT", "PEXPIRE @ 90000000 LT", "EVAL return(redis.call('TTL',KEYS[1])>9000) 1 @"),
+    ("JSON.SET @ $ 2", "JSON.NUMINCRBY @ $ 9", "JSON.NUMINCRBY @ $ 1", "JSON.GET @"),
+    ("JSON.SET @ $ 2", "JSON.NUMMULTBY @ $ 9", "JSON.NUMMULTBY @ $ 2", "JSON.GET @"),
+    ("JSON.SET @ $ 2", "JSON.NUMPOWBY @ $ 3", "JSON.NUMPOWBY @ $ 2", "JSON.GET @"),
+    ("", "BITFIELD @ INCRBY u16 0 9", "BITFIELD @ INCRBY u16 0 1", "GET @"),
+    ("", "SETBIT @ 1 1", "SETBIT @ 2 1", "BITCOUNT @"),
+    ("", "PFADD @ a b", "PFADD @ c", "PFCOUNT @"),
+    ("", "INCRBY @ 9", "INCR @", "GET @"),
+    ("", "HINCRBY @ f 9", "HINCRBY @ f 1", "HGET @ f"),
+    ("", "SADD @ a b", "SADD @ c", "SCARD @"),
+]
+
+
+def test_sums_maxima_and_unions_merge_as_on_one_server_or_are_refused(sites: Sites, space: Workspace) -> None:
+    single = space.node("single", CACHE)
+    paris, virginia = sites
+
+    def column(index: int) -> list[list[str]]:
+        return [words for number, row in enumerate(COMMUTING) for words in commands(row[index], f"commuting{number}")]
+
+    for server in single, paris.entry:
+        pipeline(server, column(0))
+    sites.wait_settled()
+    with sites.partition(paris):
+        for site, writes in (paris, column(1)), (virginia, commands(TICK) + column(2)):
+            for words in writes:
+                try:
+                    site(*words)
+                except Refused as refusal:
+                    assert REFUSAL in str(refusal)
+                else:
+                    call(single, *words)
+    sites.wait_settled()
+    assert pipeline(paris.entry, column(3)) == pipeline(single, column(3))
+
+
 def test_failed_and_unmet_writes_record_nothing(sites: Sites) -> None:
     paris, _ = sites
     pipeline(paris.entry, commands("SET text a; HSET hash f a; ZADD zset 5 m inf i; SADD set a; JSON.SET doc $ {}"))
@@ -136,7 +178,7 @@ def test_failed_and_unmet_writes_record_nothing(sites: Sites) -> None:
             "SET text b NX; SET none b XX; SET text b IFEQ c; SET text b EX 0; MSETNX none 1 text 1; INCR text; INCREX none UBOUND 0;"
             "GETDEL none; GETEX text; DELIFEQ text b; EXPIRE none 5; EXPIRE text 5 XX; PERSIST none; RENAMENX text hash; COPY text hash;"
             "HSET text f 1; HDEL text f; HSETNX hash f b; HINCRBY hash f 1; HGETDEL hash FIELDS 1 g; HSETEX hash FNX FIELDS 1 f b;"
-            "ZADD zset GT 1 m; ZADD none XX 1 m; ZADD zset 1 a x b; ZINCRBY zset -inf i; ZREMRANGEBYSCORE zset 0 1; ZPOPMIN none;"
+            "ZADD zset NX 1 m; ZADD zset GT INCR -1 m; ZADD none XX 1 m; ZADD zset 1 a x b; ZINCRBY zset -inf i; ZREMRANGEBYSCORE zset 0 1; ZPOPMIN none;"
             "SADD text a; SPOP none; SMOVE set none b; APPEND hash a; BITFIELD text GET u8 0; LPOP none; LPUSHX none a;"
             "JSON.SET doc $ 1 NX; JSON.DEL doc $.a; JSON.DEL none $.a; JSON.MSET doc $.a 1 doc $.b 2 none $.a 1; FLUSHDB NOW"
         ):
@@ -153,7 +195,7 @@ def test_a_write_to_one_element_does_not_record_the_others(sites: Sites) -> None
         for words in commands(
             "HSET h a 1; HMSET h a 2; HSETNX h b 1; HSETEX h FIELDS 1 c 1; HINCRBY h 1 1; HINCRBYFLOAT h 2 1; HDEL h 3;"
             "HGETDEL h FIELDS 1 4; EXPIRE h 1000; PERSIST h; SADD s a; SREM s 1; SMOVE s t 2; SMOVE t s 2; SPOP s; SPOP s 2; ZADD z 1 a;"
-            "ZADD z GT 9 a; ZINCRBY z 1 b; ZREM z 7; ZPOPMIN z; BZPOPMAX z 0; ZMPOP 1 z MIN COUNT 2; ZREMRANGEBYRANK z 0 1; GEOADD z 1 1 g"
+            "ZADD z XX 9 a; ZINCRBY z 1 b; ZREM z 7; ZPOPMIN z; BZPOPMAX z 0; ZMPOP 1 z MIN COUNT 2; ZREMRANGEBYRANK z 0 1; GEOADD z 1 1 g"
         ):
             paris(*words)
             assert paris.info()["site_metadata_bytes"] < 30_000, words
@@ -253,6 +295,7 @@ def test_refusals_begin_with_the_site_name_and_leave_a_way_to_found_the_dataset(
             "HEXPIRE hash 5 FIELDS 1 f; HGETEX hash EX 5 FIELDS 1 f; HSETEX hash EX 5 FIELDS 1 f 1; CLUSTER FLUSHSLOT 1;"
             "TRIMSLOTS RANGES 1 0 1; EVAL redis.set_repl(redis.REPL_NONE) 0; EVAL redis.call('FLUSHDB') 0; APPEND full x;"
             "SETBIT new 0 1; BITFIELD new SET u8 0 1; BITFIELD new GET u8 0 INCRBY u8 0 1; EVAL redis.call('SETBIT','new',0,1) 0;"
+            "ZADD new GT 1 m; EXPIRE list 5 LT; EVAL redis.call('PEXPIRE','list',5,'GT') 0;"
             "SETRANGE large 0 y; JSON.SET doc $.a 1; JSON.MSET new $ 1 doc $.a 1;"
             "JSON.MERGE doc $ {}; JSON.ARRAPPEND doc $.a 1; JSON.DEL doc $.a"
         ) + [("RESTORE", "new", 0, payload) for payload in payloads]

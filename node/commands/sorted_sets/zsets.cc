@@ -38,11 +38,6 @@ struct AddOptions {
   bool only_greater = false, only_less = false;  // GT, LT
   bool count_changed = false;                    // CH
   bool increment = false;                        // INCR
-
-  bool allows(std::optional<double> old, double score) const {
-    if (!old) return !only_known;
-    return !only_new && !(only_less && score >= *old) && !(only_greater && score <= *old);
-  }
 };
 
 // What became of the elements.
@@ -63,12 +58,12 @@ struct AddOutcome {
 
 // Names the members that are about to be assigned, including those that already have their score.
 [[gnu::noinline]] void record_assignments(Call& call, const ZsetObject& set, std::span<const std::string_view> words,
-                                          const double* scores, const AddOptions& options) {
-  const bool is_conditional = options.only_new || options.only_known || options.only_greater || options.only_less;
-  if (!is_conditional) return call.cells->put(call.args[1], CellType::zset, words.subspan(1), 2);
+                                          const AddOptions& options) {
+  if (!options.only_new && !options.only_known)
+    return call.cells->put(call.args[1], CellType::zset, words.subspan(1), 2);
   std::vector<std::string_view> members;
-  for (size_t i = 0; i < words.size() / 2; ++i) {
-    if (options.allows(set.score(words[i * 2 + 1]), scores[i])) members.push_back(words[i * 2 + 1]);
+  for (size_t i = 1; i < words.size(); i += 2) {
+    if (set.score(words[i]).has_value() == options.only_known) members.push_back(words[i]);
   }
   call.cells->put(call.args[1], CellType::zset, members, 1);
 }
@@ -141,7 +136,7 @@ void add(Call& call, size_t at, const AddOptions& options) {
   const auto absent = options.only_known ? IfAbsent::leave : IfAbsent::create;
   const Edited edited = edit_object<ZsetObject>(call, call.args[1], absent, [&](ZsetObject& set) {
     if (count > 1) set.prefetch(words.subspan(1), 2);
-    if (call.cells != nullptr && !options.increment) record_assignments(call, set, words, scores, options);
+    if (call.cells != nullptr && !options.increment) record_assignments(call, set, words, options);
     for (size_t i = 0; i < count; ++i) add_one(call, set, words[i * 2 + 1], scores[i], options, limits, outcome);
     return outcome.added + outcome.updated;
   });
@@ -171,6 +166,11 @@ void zadd(Call& call) {
   }
   if (options.increment && words > 2) {
     return call.reply.error("ERR INCR option supports a single increment-element pair");
+  }
+  if ((options.only_greater || options.only_less) && !options.increment && at_site(call)) {
+    return call.reply.error(unsupported_at_site(
+        "ZADD with GT or LT",
+        "another site's later score would replace a better one. Use ZINCRBY, or add a member for each site"));
   }
   add(call, at, options);
 }
