@@ -67,8 +67,8 @@ bool ExecutionUnit::run(const Request& request, const std::string_view* woken_by
   const size_t reply_begin = call.reply.buffer().size();
   const int64_t changes = keys.changes();
   const bool was_replying = std::exchange(session.replying, true);
-  if (node_.site().has_state && call.origin == Origin::client && node_.site().writes != nullptr) [[unlikely]] {
-    node_.site().writes->run(call);
+  if (SiteWrites* site = site_writes(node_.site()); site != nullptr && call.origin == Origin::client) [[unlikely]] {
+    site->run(call);
   } else {
     command.handler(call);
   }

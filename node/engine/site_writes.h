@@ -25,7 +25,7 @@ class SiteWrites {
   virtual std::optional<std::string> refusal(const Request& request) const = 0;
   // Returns whether a client's request must wait. If so, its session is resumed when it can be tried again.
   virtual bool holds(const Request& request) = 0;
-  // Calls the handler of a client's command, and records its writes. The dataset must have a site state.
+  // Calls the handler of a client's command, and records its writes.
   virtual void run(Call& call) = 0;
 };
 

@@ -29,7 +29,7 @@ class RelinkPace {
 struct Continuity {
   KnownReadiness readiness;
   RelinkPace relink_pace;
-  std::optional<UndeliveredKeys> undelivered;  // in a cache that relinks
+  std::optional<UndeliveredKeys> undelivered;  // in a cache, and at a site that relinks
   bool must_purge = false;                     // The cache has taken a peer's data, in which those keys are outdated.
 };
 

@@ -25,6 +25,10 @@ uint64_t KeyFilter::hash_of(Key key) {
   return XXH3_64bits_withSeed(key.name.data(), key.name.size(), static_cast<uint64_t>(key.db));
 }
 
+std::array<uint64_t, 4> KeyFilter::hashes_of_database(int db) {
+  return {hash_of({~db, "0"}), hash_of({~db, "1"}), hash_of({~db, "2"}), hash_of({~db, "3"})};
+}
+
 void KeyFilter::add_hash(uint64_t hash) {
   if (!words_.empty()) {
     words_[hash & (word_count_ - 1)] |= filter_bits(hash);
@@ -48,7 +52,11 @@ void KeyFilter::index() {
 }
 
 bool KeyFilter::may_contain(Key key) const {
-  const uint64_t hash = hash_of(key);
+  const auto matches = [this](uint64_t hash) { return may_contain_hash(hash); };
+  return matches(hash_of(key)) || std::ranges::all_of(hashes_of_database(key.db), matches);
+}
+
+bool KeyFilter::may_contain_hash(uint64_t hash) const {
   if (words_.empty()) return std::ranges::count(listed_, hash) > 0;
   return (words_[hash & (word_count_ - 1)] & filter_bits(hash)) == filter_bits(hash);
 }

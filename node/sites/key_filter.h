@@ -2,6 +2,7 @@
 // ever more keys it contains ever more others too.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -17,9 +18,12 @@ class KeyFilter {
   explicit KeyFilter(size_t most_bytes);
   // Replicas get these hashes, so they must not change between versions.
   static uint64_t hash_of(Key key);
+  // A filter with these hashes contains every key of the database. There are several, because a false match is costly.
+  static std::array<uint64_t, 4> hashes_of_database(int db);
 
   void add_hash(uint64_t hash);
   void add(const KeyFilter& other);
+  bool may_contain_hash(uint64_t hash) const;
   // Becomes a Bloom filter now. Until then, may_contain() searches the list.
   void index();
   bool may_contain(Key key) const;

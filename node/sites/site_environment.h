@@ -77,7 +77,7 @@ class SiteEnvironment {
   virtual bool repeats_writes() const = 0;
   // Adds a state record to the AOF and the replication stream, within the current transaction if there is one.
   virtual void propagate(std::string_view record) = 0;
-  // Sends the replicas an update of the UndeliveredKeys, in the transaction of the next state record. No file gets it.
+  // Sends the replicas an update of the UndeliveredKeys, within the current transaction if there is one. No file gets it.
   virtual void share_undelivered_keys(std::string_view update) = 0;
   // Asks for an fsync and for acknowledgements of everything propagated so far. Returns the offset to wait for.
   virtual int64_t request_durability() = 0;

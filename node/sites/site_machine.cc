@@ -312,7 +312,7 @@ KeyEditor SiteMachine::open_editor(Key key) {
 void SiteMachine::end_transaction() {
   if (std::optional<UndeliveredKeys>& keys = continuity_.undelivered; keys && keys->has_update()) [[unlikely]]
     site_.env.share_undelivered_keys(keys->take_update());
-  site_.env.propagate(site_.record.finish(site_.state));
+  if (tracks_writes()) site_.env.propagate(site_.record.finish(site_.state));
 }
 
 // The outboxes keep their names, which only makes them send those keys' earlier metadata again.

@@ -70,7 +70,7 @@ class SiteMachine {
   WriteAccess write_access() const;
   // Returns the time that decides whether keys are expired.
   WallTime now() const { return to_wall(site_.state.clock.now(site_.env.wall_now())); }
-  // Returns whether there is a site state. Without one, the next five functions must not be called.
+  // Returns whether there is a site state. Without one, the next six functions must not be called.
   bool tracks_writes() const { return site_.state.exists(); }
   KeyEditor edit(Key key);
   // Opens the editor for a command that only sets this expiry.
@@ -83,14 +83,17 @@ class SiteMachine {
   // has extended the key will send it again.
   bool frees_expired(bool memory_is_short) const;
   void free_expired(Key key);
-  // Propagates the state record with which every transaction that changes data must end.
+  // Propagates the records with which every transaction that changes data must end, also without a site state.
   void end_transaction();
   // The store has lost its latest transactions, and their records were not propagated.
   void writes_undone();
   // Queues a publication for each peer that can take it now, and drops it for the others. This may occur at any time.
   void forward(const Publication& publication);
 
-  // --- After a cache has relinked, it evicts the keys that its clients had changed, which removes them at all sites.
+  // --- After a cache has taken a peer's data, it evicts the keys that its clients had changed, at all sites.
+  // These two note a client's write while there is no site state, and thus no editor.
+  void note_change(Key key);
+  void note_flush(int db);
   // Returns a filter of these keys if some can be evicted now.
   const KeyFilter* keys_to_purge();
   void purged();
@@ -123,6 +126,8 @@ class SiteMachine {
   void deliver(const Publications& publications);
   KeyEditor open_editor(Key key);
   void track_undelivered_keys();
+  // Returns null at a site that keeps none.
+  UndeliveredKeys* undelivered_keys();
   void prepare_purge(const Peer& donor);
   void poll_peer(Peer& peer);
   void poll_start_wait();

@@ -1,4 +1,4 @@
-// The part of SiteMachine that decides which keys a cache removes after it has relinked.
+// The part of SiteMachine that decides which keys a cache removes after it has taken a peer's data.
 #include <optional>
 #include <utility>
 
@@ -9,19 +9,37 @@ namespace holdfast::node::sites {
 void SiteMachine::track_undelivered_keys() {
   std::optional<UndeliveredKeys>& keys = continuity_.undelivered;
   if (continuity_.must_purge) return;
-  const bool is_wanted = site_.options.relinks() && tracks_writes();
+  const bool is_wanted = (site_.options.cache || site_.options.relinks()) && (tracks_writes() || keys);
   if (is_wanted && !keys) keys.emplace(site_.state, site_.options);
   if (!keys) return;
   if (std::exchange(replica_has_synced_, false)) keys->share_again();
   is_wanted ? keys->poll(site_.state, site_.options, site_.store) : keys->stop_sharing();
-  if (keys->has_update() && tracks_writes()) end_transaction();
+  if (keys->has_update()) end_transaction();
   if (!is_wanted) keys.reset();
 }
 
+// A persistent site that has written without a site state diverges instead of syncing.
+UndeliveredKeys* SiteMachine::undelivered_keys() {
+  std::optional<UndeliveredKeys>& keys = continuity_.undelivered;
+  if (!keys && site_.options.cache)
+    keys.emplace(site_.state, site_.options).poll(site_.state, site_.options, site_.store);
+  return keys ? &*keys : nullptr;
+}
+
+void SiteMachine::note_change(Key key) {
+  if (UndeliveredKeys* keys = undelivered_keys()) keys->add(key);
+}
+
+void SiteMachine::note_flush(int db) {
+  if (UndeliveredKeys* keys = undelivered_keys()) keys->add_database(db);
+}
+
+// Only an operator's SITE JOIN may undo what clients have written here.
 void SiteMachine::prepare_purge(const Peer& donor) {
   track_undelivered_keys();
   std::optional<UndeliveredKeys>& keys = continuity_.undelivered;
-  continuity_.must_purge = donor.link->relinks && keys;
+  const bool loses_writes = donor.link->stance == Stance::sync && (!tracks_writes() || site_.state.unshared);
+  continuity_.must_purge = (donor.link->relinks || loses_writes) && keys;
   if (!continuity_.must_purge) return keys.reset();
   if (keys->take_data_of(donor.name, donor.link->theirs->incarnation, site_.state, site_.store)) return;
   site_.env.log(Notice::Level::warning,

@@ -58,8 +58,11 @@ UndeliveredKeys::UndeliveredKeys(const SiteState& state, const SiteOptions& opti
   }
 }
 
-void UndeliveredKeys::add(Key key) {
-  const uint64_t hash = KeyFilter::hash_of(key);
+void UndeliveredKeys::add_database(int db) {
+  for (const uint64_t hash : KeyFilter::hashes_of_database(db)) add_hash(hash);
+}
+
+void UndeliveredKeys::add_hash(uint64_t hash) {
   newer_.add_hash(hash);
   if (!shared_) return;
   put_step(update_, Step::add_key);
@@ -67,9 +70,9 @@ void UndeliveredKeys::add(Key key) {
 }
 
 void UndeliveredKeys::poll(const SiteState& state, const SiteOptions& options, SiteStore& store) {
-  std::vector<std::string> forgotten;
+  std::vector<std::string> forgotten;  // or not yet known, which is the same to the rounds
   for (const std::string& peer : options.peers) {
-    if (state.standing_of(peer).forgotten) forgotten.push_back(peer);
+    if (!state.standing_of(peer).is_member()) forgotten.push_back(peer);
   }
   if (forgotten.empty()) {
     stop_sharing();
@@ -77,7 +80,7 @@ void UndeliveredKeys::poll(const SiteState& state, const SiteOptions& options, S
     add_inherited(state, store);
     share_all();
   }
-  if (!newer_since_) newer_since_ = state.round;
+  if (!newer_since_ || !state.exists()) newer_since_ = state.round;
   if (state.round < *newer_since_ + kRoundsUntilDelivered) return;
   end_generation(filter_bytes_for(options), forgotten);
   newer_since_ = state.round;

@@ -2,7 +2,8 @@
 // take that peer's data, these keys are outdated in it.
 //
 // The metadata cannot tell this. It also has the peers' writes, and is pruned, and settles once a peer is forgotten.
-// From then on, a successor could not even estimate the keys, so the primary shares them with its replicas.
+// From then on, and while there is no site state, a successor could not even estimate the keys, so the primary shares them
+// with its replicas.
 #pragma once
 
 #include <map>
@@ -29,8 +30,9 @@ class UndeliveredKeys {
   // Earlier changes are known only as far as the metadata shows them, which it does not for a forgotten peer.
   UndeliveredKeys(const SiteState& state, const SiteOptions& options);
 
-  void add(Key key);
-  // Drops the keys that all members have, except for the forgotten peers.
+  void add(Key key) { add_hash(KeyFilter::hash_of(key)); }
+  void add_database(int db);
+  // Drops the keys that all members have, except for the peers that are not members.
   void poll(const SiteState& state, const SiteOptions& options, SiteStore& store);
 
   // Determines outdated(), just before the data is replaced with that of this peer. Returns false if some may be missing.
@@ -58,6 +60,7 @@ class UndeliveredKeys {
   };
 
   explicit UndeliveredKeys(Decoder& from);
+  void add_hash(uint64_t hash);
   void share_all();
   void add_inherited(const SiteState& state, SiteStore& store);
   void end_generation(size_t filter_bytes, const std::vector<std::string>& forgotten);
@@ -66,7 +69,7 @@ class UndeliveredKeys {
   KeyFilter older_{filter_bytes_}, newer_{filter_bytes_};
   std::optional<Round> newer_since_;
   bool inherits_ = true;  // Changes from before this object may be undelivered, and have not been added.
-  std::map<std::string, Missed, std::less<>> missed_by_;  // forgotten peers
+  std::map<std::string, Missed, std::less<>> missed_by_;  // the peers that are not members
   bool shared_ = false, copies_are_whole_ = false;
   std::string update_;
 };

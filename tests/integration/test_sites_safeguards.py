@@ -211,6 +211,27 @@ def test_a_restart_of_the_losing_cache_does_not_empty_the_other(space: Workspace
         assert ("does not know all keys" in virginia.primary.log()) == has_file
 
 
+@pytest.mark.parametrize("history", ["empty", "old file", "failover"])
+def test_a_returning_peer_does_not_undo_the_writes_of_a_restarted_cache(space: Workspace, history: str) -> None:
+    with Sites(space, CACHE + "site-start-timeout 100\n", paris="node", virginia="pair" if history == "failover" else "node") as sites:
+        paris, virginia = sites.start()
+        virginia("SAVE")
+        pipeline(paris.entry, [("MSET", "untouched", "old", "price", "old", "session", "old"), ("HSET", "user", "token", "old"),
+                               ("RPUSH", "queue", "job"), ("SELECT", 1), ("SET", "page", "old")])
+        sites.wait_settled()
+        with sites.partition(paris):
+            virginia.kill(lose_files=history != "old file")
+            virginia.start().wait_whole()
+            pipeline(virginia.entry, [("SET", "price", "new"), ("EVAL", "redis.call('DEL', 'session')", 0), ("HDEL", "user", "token"),
+                                      ("LPOP", "queue"), ("SELECT", 1), ("FLUSHDB",)])
+            if history == "failover":
+                call(virginia.primary, "FAILOVER")
+                poll(lambda: virginia.primary is virginia.nodes[1], 60, "the replica has taken over", 0.05)
+        sites.wait_settled()
+        assert sorted(paris("KEYS", "*")) == ["queue", "untouched"]
+        assert pipeline(paris.entry, [("SELECT", 1), ("DBSIZE",)]) == ["OK", 0]
+
+
 EVICTING = f"{AOF}{LRU}maxmemory 64mb\nsite-metadata-limit 100kb\nsite-start-timeout 100\n"
 
 

@@ -348,6 +348,8 @@ void SiteDriver::share_undelivered_keys(std::string_view update) {
   std::string record = StreamRecord::begin(StreamRecord::Kind::undelivered_keys);
   const std::string_view ping[] = {"PING", record.append(update)};
   node_.effects().push_remark({Effect::kNoDb, ping});
+  node_.effects().flush();
+  parts_.server.request_turn_end();
 }
 
 // A merge may evict keys, and must not do so to make room for its own packet.

@@ -57,6 +57,27 @@ void CellRecorder::run(Call& call) {
   call.node.effects().release();
 }
 
+void CellRecorder::run_without_state(Call& call) {
+  sites::SiteMachine& machine = *dataset_.machine();
+  has_named_ = false;
+  call.node.effects().hold();
+  watch_keys(true);
+  call.request.command.handler(call);
+  watch_keys(false);
+  for (const UnnamedKey& unnamed : std::exchange(unnamed_, {})) {
+    if (unnamed.changed) machine.note_change(unnamed.key);
+  }
+  // DEL or HDEL of a missing key is an invalidation of what the peers have, but a pop that finds nothing is not.
+  bool is_later = false;
+  for (const int at : call.request.key_positions()) {
+    const uint16_t flags = command::flags_of_key(*call.command.spec, call.args, at, std::exchange(is_later, true));
+    if ((flags & command::kKeyDelete) != 0 && (flags & command::kKeyAccess) == 0)
+      machine.note_change({call.db(), call.args[at]});
+  }
+  machine.end_transaction();
+  call.node.effects().release();
+}
+
 const Entry* CellRecorder::find(std::string_view key) {
   const Entry* entry = keys_.find_raw(named_.db, key);
   if (entry == nullptr || !keys_.is_expired(*entry)) return entry;
@@ -154,6 +175,10 @@ void CellRecorder::touched(int db, std::string_view key) {
                                   [&](const UnnamedKey& unnamed) { return sites::Key(unnamed.key) == changed; });
   HOLDFAST_ASSERT(found != unnamed_.rend());  // Otherwise the handler named another key in the middle of this change.
   found->changed = true;
+}
+
+void CellRecorder::before_flush(int db) {
+  if (watches_keys()) dataset_.machine()->note_flush(db);
 }
 
 void CellRecorder::rewrite_unnamed(Call& call) {

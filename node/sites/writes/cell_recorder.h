@@ -22,6 +22,8 @@ class CellRecorder final : private CellWrites, private KeyspaceObserver {
 
   // Calls a write command's handler, and adds the state record to its effects. The machine must track writes.
   void run(Call& call);
+  // Does the same before there is a site state, when the machine only needs to know which keys the command has affected.
+  void run_without_state(Call& call);
 
  private:
   // A key that had not been named when its change began.
@@ -48,6 +50,7 @@ class CellRecorder final : private CellWrites, private KeyspaceObserver {
   void expired(int db, std::string_view key) override;
   void before_change(int db, std::string_view key, const Entry* before) override;
   void touched(int db, std::string_view key) override;
+  void before_flush(int db) override;
 
   // Returns the key's entry, or null after removing an expired one.
   const Entry* find(std::string_view key);

@@ -178,11 +178,16 @@ bool SiteRecorder::holds(const Request& request) {
 
 void SiteRecorder::run(Call& call) {
   Keyspace& keys = call.keys;
+  const bool writes = call.command.spec->has(command::kWrite) || is_debug_populate(call.request);
+  if (!call.node.site().has_state) {
+    return writes && dataset_.machine() != nullptr ? parts().cells.run_without_state(call)
+                                                   : call.request.command.handler(call);
+  }
   if (!call.node.in_transaction()) parts().has_written = false;
   // An unhindered request has opened the keyspace with the wall clock's time.
   if (const WallTime now = dataset_.time_at(keys.now()); now > keys.now() && !call.node.in_transaction())
     keys.begin(now, keys.expiry_mode());
-  if (!call.command.spec->has(command::kWrite) && !is_debug_populate(call.request)) {
+  if (!writes) {
     call.request.command.handler(call);
   } else if (tracks_writes(dataset_)) {
     parts().has_written = true;

@@ -110,6 +110,13 @@ void transfer(Primary& primary) {
   primary.end_transaction();
 }
 
+void note_without_state(Primary& primary, Key key) {
+  primary.safeguards.client_changed(key);
+  primary.machine->note_change(key);
+  primary.machine->end_transaction();
+  primary.end_event();
+}
+
 }  // namespace
 
 bool accounts_balance(MemoryStore& store) {
@@ -271,11 +278,17 @@ void run_command(Primary& primary, Workload workload) {
 void set_string(Primary& primary, Key key, const std::string& value) {
   if (!primary.machine->tracks_writes()) {
     primary.data.store.open(key).set_value(kStringCell, value);
-    return primary.end_event();
+    return note_without_state(primary, key);
   }
   Command command(primary, key);
   command.open(CellType::string);
   command.put(kStringCell, value);
+}
+
+void delete_key(Primary& primary, Key key) {
+  if (primary.machine->tracks_writes()) return Command(primary, key).remove();
+  if (primary.data.store.find(key) != nullptr) primary.data.store.open(key).remove_key();
+  note_without_state(primary, key);
 }
 
 size_t increment(Primary& primary) {

@@ -65,8 +65,9 @@ enum class Workload : uint8_t {
 inline constexpr uint64_t kWorkloads = 14;
 
 void run_command(Primary& primary, Workload workload);
-// SET, which also works without a site state.
+// SET and DEL, which also work without a site state.
 void set_string(Primary& primary, Key key, const std::string& value);
+void delete_key(Primary& primary, Key key);
 // Increments kCounterKey, and returns the number of the write.
 size_t increment(Primary& primary);
 void flush_all(Primary& primary);

@@ -117,6 +117,7 @@ class RandomHistory : public World {
   void write(ModelPrimary& primary) {
     if (!primary.machine->tracks_writes()) {
       if (settings.cache || (has_disasters() && chance(0.1))) set_string(primary, {0, "string"}, "early");
+      if (settings.cache && chance(0.3)) delete_key(primary, {0, pick({"string", "fields", "cart"})});
     } else if (chance(0.01) && (primary.site == 0 || settings.faults != Faults::network)) {
       flush_all(primary);
     } else {

@@ -146,11 +146,13 @@ void Primary::notice_changes() {
     data.writes = world.oracle.note_founding(data.store);
     data.written_blindly = false;
     first_round_ = known_round_ = 1;
+    safeguards.forget_changes();
   }
   if (std::exchange(known_round_, data.state.round) != data.state.round) {
     world.note("{} begins round {}", label, known_round_);
     ++world.outcome.rounds;
     data.written_blindly = false;
+    safeguards.forget_changes();
   }
 }
 
@@ -162,7 +164,7 @@ void Primary::end_event() {
 
 void Primary::flush() {
   notice_changes();
-  if (records_.empty() && data.store.changed.empty()) return;
+  if (records_.empty() && data.store.changed.empty() && undelivered_keys_.empty()) return;
   if (records_.empty() && data.state.exists()) world.fail("{} changes data without a state record", label);
   Transaction transaction{
       std::exchange(records_, {}), {}, data.writes, data.written_blindly, std::exchange(undelivered_keys_, {})};
@@ -291,6 +293,7 @@ bool Primary::accepts_writes() const {
 size_t Primary::note_client_write(Key key, Write write) {
   written_ = true;
   data.written_blindly |= data.state.round == first_round_;
+  if (data.state.round == first_round_ && write.kind <= Write::Kind::add) safeguards.client_changed(key);
   world.sites[site].written.set(world.oracle.size());
   return note_own_write(key, std::move(write));
 }
@@ -304,6 +307,7 @@ Result<> Primary::join(int peer) {
   const Result<> joined = machine->join(site_name(peer));
   world.note("{}: SITE JOIN {}: {}", label, site_name(peer), joined ? "OK" : joined.error().text);
   joining_ |= joined.has_value();
+  if (joined) safeguards.synced(false);  // The operator discards the site's writes, even those that await their purge.
   end_event();
   return joined;
 }
@@ -414,6 +418,7 @@ void Primary::finish_sync(Connection& connection) {
   loaded.state = *adopted;
   loaded.store.values = connection.snapshot->store.values;
   world.note("{} has synced from {}", label, site_name(connection.to));
+  safeguards.synced(world.settings.cache && !joining_);
   install(std::move(loaded));
 }
 

@@ -353,6 +353,27 @@ TEST(SitesScenario, ARestartOfTheLosingCacheEvictsOnlyTheKeysThatItStillKnows) {
   });
 }
 
+TEST(SitesScenario, ASyncDoesNotUndoWhatARestartedCacheHasAccepted) {
+  for (const bool has_file : {false, true}) {
+    for (const bool fails_over : {false, true}) {
+      play_linked({.cache = true}, [&](Scenario& s) {
+        const Dataset file = has_file ? s.at(b).replica : Dataset();
+        for (const Key key : {kKey, kDeleted, kUntouched}) s.set(a, "old", key);
+        s.settle();
+        s.partition(a, b);
+        s.restart(b, file);
+        s.run_until([&] { return s.at(b).accepts_writes(); });
+        s.set(b, "new");
+        delete_key(s.at(b), kDeleted);
+        s.turn();
+        if (fails_over) s.promote_replica(b, Takeover::incomplete);
+        s.settle();
+        s.expect(s.get(a) == "missing" && s.get(a, kDeleted) == "missing" && s.get(a, kUntouched) == "old");
+      });
+    }
+  }
+}
+
 TEST(SitesScenario, ACacheThatWasOnlyAwayTakesTheSurvivorsData) {
   play_linked({.cache = true}, [](Scenario& s) {
     make_relinking(s);

@@ -26,7 +26,16 @@ void Safeguards::set_eviction(const Eviction& eviction) {
   smallest_maxmemory_ = std::min(smallest_maxmemory_, eviction.maxmemory);
 }
 
+void Safeguards::synced(bool by_itself) {
+  outdated_ = std::exchange(changed_, {});
+  if (!by_itself) outdated_.clear();
+}
+
 void Safeguards::check(Primary& primary) {
+  for (const OwnedKey& key : primary.continuity().must_purge ? std::set<OwnedKey>() : std::exchange(outdated_, {})) {
+    if (primary.data.store.find(key) != nullptr)
+      primary.world.fail("a sync has undone the write of '{}' at {}", key.name, primary.label);
+  }
   if (!owed_.empty() && primary.machine->data_access() == DataAccess::allowed) check_first_service(primary);
 }
 

@@ -2,9 +2,11 @@
 //   - After a start, it serves only once it has what its reachable peers had, unless a timeout has expired.
 //   - It merges nothing from a site that evicts keys which it must keep.
 //   - A cache that relinks refuses no write because of a peer, and needs no operator after sites have forgotten each other.
+//   - If a cache syncs by itself after a start, no key that its clients have written or deleted since gets the peer's value.
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "node/sites/site_machine.h"
@@ -21,6 +23,10 @@ class Safeguards {
   void check(Primary& primary);
   static void check_after_poll(Primary& primary);
   void check_merge(Primary& primary, const Eviction& sender) const;
+  void client_changed(Key key) { changed_.emplace(key); }
+  // The site has founded a dataset or begun a round, so its data is no longer from before its start.
+  void forget_changes() { changed_.clear(); }
+  void synced(bool by_itself);
   void set_eviction(const Eviction& eviction);
   const Eviction& eviction() const { return eviction_; }
 
@@ -31,7 +37,9 @@ class Safeguards {
   };
   void check_first_service(Primary& primary);
 
-  std::map<int, Debt> owed_;  // by each peer when this primary started, until it serves
+  std::map<int, Debt> owed_;     // by each peer when this primary started, until it serves
+  std::set<OwnedKey> changed_;   // by clients, since the start or the last sync
+  std::set<OwnedKey> outdated_;  // in the data from a sync, until it has been purged
   Instant started_at_;
   Eviction eviction_;
   uint64_t smallest_maxmemory_ = Eviction::kUnlimited;  // After a raise, the peers may still have this.

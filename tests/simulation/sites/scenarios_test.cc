@@ -21,7 +21,7 @@ void play_in_both_versions(const Settings& settings, const std::function<void(Sc
 
 TEST(SitesScenario, TheLargestSiteFoundsOnceAllAreReachableAndReady) {
   play({.sites = 3, .cache = true}, [](Scenario& s) {
-    s.set(a, "smaller");
+    s.at(a).data.store.open(kKey).set_value(kStringCell, "smaller");  // from before it was a site
     s.set(c, "larger");
     s.set(c, "1", kCounterKey);
     const auto expect_waiting = [&] {
