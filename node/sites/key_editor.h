@@ -21,6 +21,7 @@
 #include "node/sites/clear_index.h"
 #include "node/sites/messages.h"
 #include "node/sites/outbox.h"
+#include "node/sites/recent_reads.h"
 #include "node/sites/state_record.h"
 
 namespace holdfast::node::sites {
@@ -48,6 +49,7 @@ struct EditContext {
   Stall stall;
   HybridTime last_written = 0;  // the time of this writer's last put or increment
   uint64_t saves = 0;           // of headers and cells
+  RecentReads reads{store};
 };
 
 class KeyEditor {
@@ -72,7 +74,8 @@ class KeyEditor {
   // The key is deleted. That removes the elements that this site has, and earlier strings and documents
   // even if they have not arrived.
   void clear();
-  // The key is evicted, or has expired. A concurrent write or change of its expiry brings it back whole.
+  // The key is evicted, or has expired. A concurrent write or change of its expiry, or a recent read at another site,
+  // brings it back whole.
   void evict();
   // What this site has of the key is removed for good.
   void discard();

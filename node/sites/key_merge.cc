@@ -1,7 +1,7 @@
 // The half of KeyEditor that merges a peer's change of a key.
 //
-// A site that gets an eviction still has the key's values. If it also has a write that the evicting site had not seen, it
-// keeps them, and sends them to all sites again as restorations.
+// A site that gets an eviction still has the key's values. If it also has a write that the evicting site had not seen, or
+// has recently read the key, it keeps them, and sends them to all sites again as restorations.
 #include <algorithm>
 #include <utility>
 
@@ -53,7 +53,9 @@ bool KeyEditor::cancels_eviction(const Merge& merge, bool always) {
   if (expiry && std::pair(expiry->time, expiry->writer) > header.eviction->expiry_seen) return true;
   size_t written_cells = survives(header_.string, {}) ? 1 : 0;
   for (const Cell cell : store_.cells_with_metadata()) written_cells += survives(load(cell), {}) ? 1 : 0;
-  return written_cells > ended_cells;
+  if (written_cells > ended_cells || context_.reads.keeps(key_)) return true;
+  context_.reads.evicted();
+  return false;
 }
 
 // A pruned expiry stamp may never reach some sites, which then accept an earlier one. So a site that has the later stamp

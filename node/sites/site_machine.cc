@@ -324,6 +324,7 @@ void SiteMachine::writes_undone() {
 
 void SiteMachine::evict(Key key) {
   const bool is_outdated = continuity_.must_purge && continuity_.undelivered->outdated().may_contain(key);
+  site_.edits.reads.evicted();
   KeyEditor editor = open_editor(key);
   is_outdated ? editor.discard() : editor.evict();
 }
@@ -388,7 +389,7 @@ std::vector<PeerInfo> SiteMachine::peers() const {
 }
 
 size_t SiteMachine::outbox_bytes() const {
-  size_t bytes = continuity_.undelivered ? continuity_.undelivered->bytes() : 0;
+  size_t bytes = site_.edits.reads.bytes() + (continuity_.undelivered ? continuity_.undelivered->bytes() : 0);
   for (const Outbox* outbox : site_.edits.outboxes) bytes += outbox->memory();
   for (const Peer& peer : peers_) {
     if (takes_publications(peer)) bytes += peer.link->exchange->publications().bytes();

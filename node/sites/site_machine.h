@@ -87,6 +87,8 @@ class SiteMachine {
   void end_transaction();
   // The store has lost its latest transactions, and their records were not propagated.
   void writes_undone();
+  // A client has read this key, and the eviction policy spares keys that are in use.
+  void note_read(Key key) { site_.edits.reads.add(key); }
   // Queues a publication for each peer that can take it now, and drops it for the others. This may occur at any time.
   void forward(const Publication& publication);
 
@@ -112,7 +114,7 @@ class SiteMachine {
   // Returns the configured peers, followed by any other members.
   std::vector<PeerInfo> peers() const;
   const PublicationCounts& publication_counts() const { return site_.publications; }
-  // Returns the memory for the names of unsent keys and cells, and for unsent publications.
+  // Returns the memory for the names of unsent keys and cells, for unsent publications, and for the filters of keys.
   size_t outbox_bytes() const;
   bool relays() const { return site_.edits.relays; }
   const Term& term() const { return site_.rounds.term(); }

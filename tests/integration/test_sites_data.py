@@ -195,6 +195,27 @@ def test_eviction_removes_keys_everywhere_and_leaves_the_cache_full(space: Works
         assert identities(sites) == before
 
 
+@pytest.mark.parametrize("policy, partitioned", [("allkeys-lru", False), ("allkeys-lfu", True)])
+def test_no_site_evicts_the_keys_that_another_only_reads(space: Workspace, policy: str, partitioned: bool) -> None:
+    sessions = [f"session:{i}" for i in range(100)]
+    with Sites(space, CACHE + f"maxmemory-policy {policy}\nsite-metadata-limit 64mb\n") as sites:
+        reader, writer = sites.start()
+        sites.wait_merge_version(2)
+        fill(reader, "session", len(sessions))
+        sites.wait_settled()
+        room = writer.primary.info("memory")["used_memory"] + 4 * MB
+        writer("CONFIG", "SET", "maxmemory", room)
+        reader("CONFIG", "SET", "maxmemory", room * 2)  # It is the writer that has to choose the keys.
+        sites.wait_linked()
+        with sites.partition(reader) if partitioned else contextlib.nullcontext():
+            for batch in range(40):
+                assert None not in reader("MGET", *sessions)
+                fill(writer, f"page:{batch}", 50, "v" * 8000)
+        sites.wait_settled()
+        assert writer.primary.info("stats")["evicted_keys"] > 1000 > reader("DBSIZE")
+        assert reader("EXISTS", *sessions) == len(sessions)
+
+
 def test_eviction_keeps_up_with_a_catch_up(space: Workspace) -> None:
     with Sites(space, CACHE + "maxmemory-policy allkeys-lru\nmaxmemory-eviction-tenacity 0\n") as sites:
         paris, virginia = sites.start()

@@ -196,10 +196,11 @@ MUTATIONS = [
     Mutation("no-relay", SITES, KEY_EDITOR, "if (outbox != source_)", "if (source_ == nullptr)"),
     Mutation("no-resend", SITES, "node/sites/outbox.cc", "std::exchange(needs_scan_, false);", "needs_scan_ = false;"),
     # A removal takes only what its site has seen, and a concurrent write cancels an eviction.
+    Mutation("read-key-is-evicted", SITES, KEY_MERGE, " || context_.reads.keeps(key_)", ""),
     Mutation("del-removes-unseen-elements", SITES, KEY_EDITOR, "Clear{previous.time, std::max(stamp().time,",
              "Clear{stamp().time - 1, std::max(stamp().time,"),
     Mutation("removal-wins-by-the-clock", SITES, CELL_MERGE, "!each.removes || input_.type <= CellType::json", "true"),
-    Mutation("write-does-not-cancel-an-eviction", SITES, KEY_MERGE, "return written_cells > ended_cells;", "return false;"),
+    Mutation("write-does-not-cancel-an-eviction", SITES, KEY_MERGE, "written_cells > ended_cells || ", ""),
     Mutation("old-values-are-not-restored", SITES, KEY_MERGE, "if (merge.evicts && merge.restores) restore_old_values();", ""),
     Mutation("old-put-outlives-its-removal", SITE_SCENARIOS, KEY_EDITOR, "kRoundsOnTheWay = 3;", "kRoundsOnTheWay = 30;"),
     Mutation("restoration-undoes-a-removal", SITE_SCENARIOS, CELL_MERGE, "if (put.restores() || !is_news", "if (true || !is_news"),

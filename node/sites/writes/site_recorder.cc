@@ -12,6 +12,7 @@
 #include "node/engine/client_state.h"
 #include "node/engine/node.h"
 #include "node/engine/site_control.h"
+#include "node/eviction/policy.h"
 #include "node/sites/site_machine.h"
 #include "node/sites/store/site_dataset.h"
 #include "node/sites/writes/cell_recorder.h"
@@ -79,6 +80,18 @@ std::string shown_name(const Request& request) {
   std::string name = to_upper(request.command.name);
   std::ranges::replace(name, '|', ' ');
   return name;
+}
+
+// Commands such as TTL, and clients with NO-TOUCH, find a key without using it, which its idle time shows.
+void note_reads(const SiteDataset& dataset, const Call& call) {
+  const NodeConfig& config = call.node.config();
+  const bool spares_used_keys = by_recency(config.eviction_policy) || by_frequency(config.eviction_policy);
+  if (config.max_memory_bytes == 0 || !spares_used_keys || dataset.machine() == nullptr) return;
+  for (const int at : call.request.key_positions()) {
+    const Entry* entry = call.keys.find_raw(call.db(), call.args[at]);
+    if (entry != nullptr && entry->idle_ms(to_unix_ms(call.keys.now())) == 0)
+      dataset.machine()->note_read({call.db(), call.args[at]});
+  }
 }
 
 // Admission cannot stop a blocked client that is woken, or the rest of a transaction that has stopped the machine.
@@ -187,6 +200,7 @@ void SiteRecorder::run(Call& call) {
   // An unhindered request has opened the keyspace with the wall clock's time.
   if (const WallTime now = dataset_.time_at(keys.now()); now > keys.now() && !call.node.in_transaction())
     keys.begin(now, keys.expiry_mode());
+  const uint64_t hits = keys.stats().hits;
   if (!writes) {
     call.request.command.handler(call);
   } else if (tracks_writes(dataset_)) {
@@ -198,6 +212,7 @@ void SiteRecorder::run(Call& call) {
     dataset_.drop();  // Replicas do the same when they get this write without a state record.
     call.request.command.handler(call);
   }
+  if (keys.stats().hits != hits) note_reads(dataset_, call);
 }
 
 void SiteRecorder::end_turn() {

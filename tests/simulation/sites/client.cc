@@ -25,6 +25,7 @@ void run_any_command(Primary& primary, Key key, CellType type) {
   World& world = primary.world;
   const Cell cell{type, type <= CellType::json ? "" : world.pick({"x", "y", "z"})};
   const uint64_t choice = world.random().below(100);
+  if (choice == 99 && key != kSoloKey) primary.machine->note_read(key);
   Command command(primary, key);
   const StoredValue* old = command.visible();
   if (choice < 4) {
@@ -98,6 +99,18 @@ void use_cart(Primary& primary) {
   if (command.visible() != nullptr && world.chance(0.3)) return command.expire(std::nullopt);
   command.open(CellType::hash);
   command.put({CellType::hash, world.pick({"v", "w", "x", "y", "z"})}, std::to_string(world.oracle.size()));
+}
+
+// An eviction of merge version 1 cannot be cancelled.
+void look_up(Primary& primary) {
+  const bool exists = primary.data.store.find(kPopularKey) != nullptr;
+  if (primary.site != 0) {
+    if (exists && primary.data.state.merge_version >= 2) Command(primary, kPopularKey).evict();
+    return;
+  }
+  if (!exists) set_string(primary, kPopularKey, "page");
+  primary.machine->note_read(kPopularKey);
+  primary.safeguards.client_read();
 }
 
 void transfer(Primary& primary) {
@@ -267,6 +280,8 @@ void run_command(Primary& primary, Workload workload) {
       return use_buffer(primary);
     case Workload::cart:
       return use_cart(primary);
+    case Workload::lookup:
+      return look_up(primary);
     case Workload::score:
       return raise_score(primary);
     case Workload::session:

@@ -14,6 +14,8 @@ namespace holdfast::simulation::sites {
 inline constexpr Key kMixedKey{0, "mixed"};
 inline constexpr Key kSoloKey{1, "solo"};
 inline constexpr Key kCounterKey{0, "counter"};
+// The first site creates and reads this key, and the others evict it.
+inline constexpr Key kPopularKey{0, "popular"};
 
 // The writes to one key. They are a transaction that ends in the destructor, unless the primary is already in one.
 class Command {
@@ -60,9 +62,10 @@ enum class Workload : uint8_t {
   session,
   transfer,
   buffer,
-  cart
+  cart,
+  lookup
 };
-inline constexpr uint64_t kWorkloads = 14;
+inline constexpr uint64_t kWorkloads = 15;
 
 void run_command(Primary& primary, Workload workload);
 // SET and DEL, which also work without a site state.

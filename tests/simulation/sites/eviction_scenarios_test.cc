@@ -34,6 +34,22 @@ TEST(SitesScenario, AWriteOrANewExpiryCancelsAnEvictionAndTheKeyIsWhole) {
   }
 }
 
+TEST(SitesScenario, AReadCancelsAnEvictionAlsoAfterAPartition) {
+  for (const bool partitioned : {false, true}) {
+    play_linked({.sites = 3, .faults = Faults::network}, [&](Scenario& s) {
+      for (const char* field : {"owner", "tea"}) set_field(s, a, field);
+      s.set(a, "unused");
+      s.settle();
+      if (partitioned) isolate(s, a);
+      s.machine(a).note_read(kCart);
+      for (const Key key : {kCart, kKey}) Command(s.at(b), key).evict();
+      s.pass(Seconds(20));
+      s.settle();
+      s.expect(size_at(s, b, kCart) == 2 && s.get(a) == "missing");
+    });
+  }
+}
+
 TEST(SitesScenario, ACancelledEvictionDoesNotUndoALogout) {
   for (const int deleting : {b, c}) {
     play_linked({.sites = 3, .faults = Faults::network}, [&](Scenario& s) {

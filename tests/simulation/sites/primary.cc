@@ -225,6 +225,7 @@ bool Primary::receive(Connection& connection, std::string_view message) {
 }
 
 bool Primary::begin_merge() {
+  safeguards.begin_merge(*this);
   clock_before_merge_ = data.state.clock.latest();
   solo_before_merge_ = describe(data.store.find(kSoloKey));
   return can_write();

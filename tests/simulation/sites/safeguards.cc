@@ -58,7 +58,16 @@ void Safeguards::check_first_service(Primary& primary) {
   }
 }
 
+// With network faults alone, no other site deletes that key. After urgent pruning, an eviction cannot be cancelled.
+void Safeguards::begin_merge(Primary& primary) {
+  const World& world = primary.world;
+  must_keep_read_key_ = is_read_ && primary.data.store.find(kPopularKey) != nullptr &&
+                        world.settings.faults == Faults::network && !world.has_pruned_urgently;
+}
+
 void Safeguards::check_merge(Primary& primary, const Eviction& sender) const {
+  if (must_keep_read_key_ && primary.data.store.find(kPopularKey) == nullptr)
+    primary.world.fail("another site has evicted a key that {} reads", primary.label);
   const bool evicts = sender.scope != Eviction::Scope::no_keys;
   if (evicts && (sender.scope > eviction_.scope || sender.maxmemory < smallest_maxmemory_ / 2))
     primary.world.fail("{} merges from a site that evicts keys which it must keep", primary.label);
