@@ -97,7 +97,7 @@ holdfast_library(node/sites/lists DEPENDS common/base node/keyspace node/collect
 holdfast_library(node/sites/store DEPENDS common/base common/memory common/time node/json node/keyspace
                  node/collections node/proxy node/types node/options node/tracking node/sites node/engine
                  node/sites/lists)
-holdfast_library(node/sites/writes DEPENDS common/base common/time common/log common/server
+holdfast_library(node/sites/writes DEPENDS common/base
                  node/keyspace node/eviction node/sites node/engine node/sites/lists node/sites/store)
 holdfast_library(node/sites/replay DEPENDS common/base common/log node/keyspace node/proxy node/sites node/engine
                  node/sites/lists node/sites/store node/formats/sites)

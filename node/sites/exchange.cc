@@ -10,7 +10,7 @@ namespace holdfast::node::sites {
 namespace {
 
 bool carries_changes(const Packet& packet) {
-  return !packet.keys.empty() || !packet.reports.empty() || !packet.term_ends.empty();
+  return !packet.keys.empty() || !packet.reports.empty() || !packet.term_ends.empty() || !packet.flushes.empty();
 }
 
 // Returns whether a packet with this clock would wait for longer than it takes to replace a site link.
@@ -41,7 +41,7 @@ Exchange::~Exchange() {
 void Exchange::resend() {
   outbox_.restart();
   batch_round_ = site_.state.round;
-  reports_version_ = 0;
+  reports_version_ = flushes_version_ = 0;
 }
 
 bool Exchange::is_working() const {
@@ -53,7 +53,7 @@ bool Exchange::keeps_up() const { return lag_.lag(site_.env.now()) < Pruner::kOv
 bool Exchange::send() {
   const SiteState& state = site_.state;
   const Instant now = site_.env.now();
-  if (version_ < 2 && state.needs_version_2()) return false;  // The machine closes such a site link.
+  if (version_ < state.oldest_protocol()) return false;  // The machine closes such a site link.
   // While rounds continue through a third site, the outbox of a slow site link would collect names without bound.
   if (batch_round_ <= state.horizon()) resend();
   // During a catch-up, relayed and evicted keys would take more memory in each outbox than in the metadata.
@@ -81,7 +81,10 @@ bool Exchange::send() {
                 .keys = keys,
                 .epoch = site_.env.epoch(),
                 .acknowledges_probe = std::exchange(owes_acknowledgement_, false)};
-  if (packet.ends_batch) packet.reports = std::exchange(batch_reports_, {});
+  if (packet.ends_batch) {
+    packet.reports = std::exchange(batch_reports_, {});
+    packet.flushes = std::exchange(batch_flushes_, {});
+  }
   if (sent_term_ends_ != state.term_ends) packet.term_ends = sent_term_ends_ = state.term_ends;
   packet.is_probe = packet.ends_batch && std::exchange(batch_is_probe_, false);
   if (version_ >= 2) packet.routing = routing(packet);
@@ -99,6 +102,8 @@ void Exchange::begin_batch(bool has_new_reports) {
   batch_round_ = site_.state.round;
   batch_written_ = site_.edits.last_written;
   reports_version_ = site_.rounds.reports_version();
+  if (std::exchange(flushes_version_, site_.flushes_version) != site_.flushes_version)
+    batch_flushes_ = site_.state.flushes;
   if (!has_new_reports) return;
   batch_reports_ = site_.rounds.published_reports();
   // A report vouches for its site's writes, so it is relayed only together with them.
@@ -108,7 +113,8 @@ void Exchange::begin_batch(bool has_new_reports) {
 
 Routing Exchange::routing(const Packet& packet) {
   Routing routing{site_.mesh.is_steady(), site_.state.version_2_until, packet.ends_batch ? batch_written_ : 0};
-  if (!packet.keys.empty() && site_.mesh.seen().size() > 1) routing.after = site_.mesh.seen();
+  if ((!packet.keys.empty() || !packet.flushes.empty()) && site_.mesh.seen().size() > 1)
+    routing.after = site_.mesh.seen();
   routing.relays = site_.edits.relays;
   // A slow peer would send ever more, and miss the removals again. Nothing settles while the rounds are held.
   routing.wants_scan = (keeps_up() || !site_.rounds.holds()) && outbox_.take_lost_removal();
@@ -208,11 +214,23 @@ void Exchange::merge(const Packet& packet) {
   for (KeyChange change; read_key_change(keys, site_.store.databases(), change);) {
     KeyEditor(site_.edits, change.key, wall).merge(change, &outbox_, refuses_evictions);
   }
+  merge_flushes(packet.flushes);
   caught_up_ |= packet.ends_batch;
   if (packet.routing && packet.routing->relays) site_.mesh.relayed(packet.routing->after);
   if (packet.ends_batch && packet.routing) site_.mesh.batch_merged(peer_writer_, packet.routing->written);
   for (const auto& [site, report] : packet.reports) {
     if (site != site_.state.name) site_.rounds.learn(site, report);
+  }
+}
+
+void Exchange::merge_flushes(const Flushes& flushes) {
+  for (const auto& [db, flush] : flushes) {
+    if (!site_.state.needs_version_2() || !site_.state.is_recent(flush.round)) continue;
+    Flush& known = site_.state.flushes[db];
+    if (flush <= known) continue;
+    known = flush;
+    site_.record.state_changed();
+    if (site_.edits.relays) ++site_.flushes_version;
   }
 }
 

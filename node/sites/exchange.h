@@ -44,7 +44,9 @@ class Exchange {
   // Returns whether the peer merges them soon enough for healthy rounds.
   bool keeps_up() const;
   bool caught_up() const { return caught_up_; }
-  bool has_unsent() const { return !outbox_.empty() || !publications_.empty(); }
+  bool has_unsent() const {
+    return !outbox_.empty() || !publications_.empty() || flushes_version_ != site_.flushes_version;
+  }
   size_t outbox_bytes() const { return outbox_.memory(); }
 
  private:
@@ -54,6 +56,7 @@ class Exchange {
   bool waits_for_earlier_writes(const Packet& packet);
   Reception merge_if_possible(const Packet& packet);
   void merge(const Packet& packet);
+  void merge_flushes(const Flushes& flushes);
   void note_progress(const Packet& packet);
 
   SiteContext& site_;
@@ -67,9 +70,10 @@ class Exchange {
   PublicationQueue publications_{site_, output_};
   Round batch_round_;  // in which the last batch began
   Reports batch_reports_;
+  Flushes batch_flushes_;
   TermEnds sent_term_ends_;
   bool batch_is_probe_ = false;
-  uint64_t reports_version_ = 0;
+  uint64_t reports_version_ = 0, flushes_version_ = 0;
   Instant heartbeat_at_;
   HybridTime latest_sent_ = 0;  // the highest clock in a packet other than a heartbeat
   bool owes_acknowledgement_ = false;

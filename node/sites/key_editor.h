@@ -91,6 +91,9 @@ class KeyEditor {
   // With `refuses_evictions`, this site cancels every eviction of a key that has not expired.
   void merge(const KeyChange& theirs, const Outbox* source, bool refuses_evictions = false);
 
+  // Merges the clear that a recent flush of the key's database stands for, unless the key has a later one.
+  void merge_flush();
+
   // Returns the stamp of this editor's puts and expiry. Other sites see only the editor's result, so these can share a stamp.
   const Stamp& stamp();
 

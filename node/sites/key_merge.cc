@@ -12,6 +12,7 @@ namespace holdfast::node::sites {
 
 void KeyEditor::merge(const KeyChange& theirs, const Outbox* source, bool refuses_evictions) {
   source_ = source;
+  merge_flush();
   const KeyHeader& header = theirs.header;
   const SiteState& state = context_.state;
   const bool clears = header.clear > header_.clear && state.is_recent(header.clear->round);
@@ -32,6 +33,24 @@ void KeyEditor::merge(const KeyChange& theirs, const Outbox* source, bool refuse
   remove_deleted_document();
   if (!other_types_.empty()) resolve_types();
   if (changed_ && store_.type() && store_.expiry() != header_.expiry) store_.set_expiry(header_.expiry);
+}
+
+void KeyEditor::merge_flush() {
+  const auto found = context_.state.flushes.find(key_.db);
+  if (found == context_.state.flushes.end()) return;
+  const Clear clear{0, found->second.time, found->second.round};
+  // Sites that had no metadata for the key have lost its expiry, which they need if a concurrent write brings it back.
+  // Without a new time, this stamp still loses against every later change of the expiry.
+  const Stamp known = header_.expiry_stamp.value_or(Stamp{.time = 1});
+  if (header_.expiry && known.round < clear.round) {
+    header_.expiry_stamp = Stamp{known.time, known.writer, std::max(context_.state.round, clear.round)};
+    changed_ = true;
+    source_ = nullptr;
+  }
+  if (header_.clear >= clear) return;
+  header_.clear = clear;
+  remove_old_values(true);
+  if (store_.type()) store_.set_expiry(header_.expiry);
 }
 
 bool KeyEditor::cancels_eviction(const Merge& merge, bool always) {

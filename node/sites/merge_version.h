@@ -11,6 +11,7 @@
 namespace holdfast::node::sites {
 
 inline constexpr uint64_t kReportsVersion2 = uint64_t{1} << 8;  // in Report::types
+inline constexpr uint64_t kReportsFlushes = uint64_t{1} << 9;
 // So many rounds after the last write of version 2, it has settled, and so have the entries in which it was stored.
 inline constexpr Round kVersion2Rounds = 4 * kRoundsKept;
 

@@ -65,6 +65,11 @@ void put_body(std::string& to, const Packet& packet) {
   }
   put_number(to, packet.routing->wants_scan);
   put_number(to, packet.routing->relays);
+  for (const auto& [db, flush] : packet.flushes) {
+    put_number(to, db);
+    put_number(to, flush.time);
+    put_number(to, flush.round);
+  }
 }
 
 void put_body(std::string& to, const SnapshotPiece& piece) {
@@ -158,6 +163,11 @@ Packet read_packet(Decoder& from, const SiteStore& store) {
     packet.term_ends = TermEnds::read(from);
   }
   if (from.has_more()) packet.routing = read_routing(from, packet);
+  while (from.has_more()) {
+    const auto db = static_cast<int>(from.up_to(store.databases() - 1));
+    const Flush flush{from.number(), from.round()};
+    from.require(precedes(flush, packet) && packet.flushes.emplace(db, flush).second);
+  }
 
   Decoder keys(packet.keys);
   for (KeyChange change; read_key_change(keys, store.databases(), change);) {

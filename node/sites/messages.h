@@ -21,7 +21,7 @@
 namespace holdfast::node::sites {
 
 inline constexpr uint64_t kOldestProtocolVersion = 1;
-inline constexpr uint64_t kProtocolVersion = 2;
+inline constexpr uint64_t kProtocolVersion = 3;
 inline constexpr uint64_t kFirstVersionWithPublications = 2;
 inline constexpr size_t kMaxControlBytes = 1024;  // of a greeting, a refusal, or a status without its term ends
 inline constexpr size_t kComparedViews = 3;
@@ -96,6 +96,7 @@ struct Packet {
   bool acknowledges_probe = false;
   TermEnds term_ends;  // only if they have changed since the previous packet
   std::optional<Routing> routing;
+  Flushes flushes;  // like the reports; since version 3
 };
 
 struct SnapshotPiece {

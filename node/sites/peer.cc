@@ -37,7 +37,7 @@ void Peer::poll_connections() {
 }
 
 Greeting Peer::greeting() const {
-  return {.oldest_version = site_.state.needs_version_2() ? 2 : kOldestProtocolVersion,
+  return {.oldest_version = site_.state.oldest_protocol(),
           .newest_version = site_.options.protocol_version,
           .site = site_.options.name,
           .databases = static_cast<uint64_t>(site_.store.databases()),

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "node/sites/merge_version.h"
-
 namespace holdfast::node::sites {
 
 namespace {
@@ -139,6 +137,7 @@ void Rounds::learn_round(Round round) {
   if (round <= state_.highest_round) return;
   state_.highest_round = round;
   state_.term_ends.drop_settled(state_.horizon());
+  state_.drop_old_flushes();
   std::erase_if(state_.received, [&](const Received& each) { return each.round <= state_.horizon(); });
   record_.state_changed();
 }
@@ -156,7 +155,7 @@ void Rounds::learn_term_ends(const TermEnds& ends) {
   record_.state_changed();
 }
 
-void Rounds::poll(bool allows_version_2, bool holds) {
+void Rounds::poll(uint64_t abilities, bool holds) {
   holds_ = holds;
   is_held_ = false;
   if (!state_.exists()) return;
@@ -168,13 +167,13 @@ void Rounds::poll(bool allows_version_2, bool holds) {
   if (superseded()) return;
   publish_if_durable();
   if (waiting_since_) advance_if_possible();
-  update_report(kSupportedTypes | (allows_version_2 ? kReportsVersion2 : 0));
+  update_report(kSupportedTypes | abilities);
   publish_if_durable();
 }
 
 bool Rounds::needs_next_round() const {
   if (state_.round < std::max(state_.highest_round, wanted_) || state_.advanced_in != term_) return true;
-  if (state_.merge_version < 2 && state_.needs_version_2()) return true;
+  if ((state_.merge_version < 2 && state_.needs_version_2()) || !state_.flushes.empty()) return true;
   return store_.metadata_bytes() > 0 || store_.has_expired_keys(to_wall(state_.clock.now(env_.wall_now())));
 }
 

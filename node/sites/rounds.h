@@ -44,8 +44,8 @@ class Rounds {
 
   // --- Rounds.
   // Publishes this site's report once it is durable, and begins the next round if that is necessary and allowed, unless
-  // the caller `holds` it back.
-  void poll(bool allows_version_2, bool holds);
+  // the caller `holds` it back. The report has these `abilities` besides the cell types.
+  void poll(uint64_t abilities, bool holds);
   bool holds() const { return holds_; }
   void learn_round(Round round);
   // Keeps the rounds going until this one, even if there is no metadata.

@@ -35,6 +35,7 @@ struct SiteContext {
   EditContext edits{store, state, record, ClearIndex(options.min_spent_cells), [this] { return this->env.wall_now(); }};
   PublicationCounts publications;
   Mesh mesh;
+  uint64_t flushes_version = 1;  // It changes when the peers have to be sent the state's flushes.
   bool accepted_writes = false;
 };
 

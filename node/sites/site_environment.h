@@ -33,7 +33,7 @@ struct SiteOptions {
   Millis max_clock_skew{5000};
   bool never_evicts = false;
   int merge_version = 2;          // the newest that this site allows
-  uint64_t protocol_version = 2;  // the newest that it speaks; only tests lower it
+  uint64_t protocol_version = 3;  // the newest that it speaks; only tests lower it
   size_t packet_bytes = size_t{1} << 20;
   size_t min_spent_cells = 64;  // for a key to enter the ClearIndex
   Eviction eviction;

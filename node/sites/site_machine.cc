@@ -70,17 +70,18 @@ bool SiteMachine::poll() {
   if (!site_.state.exists()) handshake_.choose_founder();
   track_undelivered_keys();
   if (at_limit()) enforce_limit();
+  const bool has_applied_flushes = apply_flushes();
   if (!handshake_.syncing() && site_.state.exists()) poll_rounds();
   choose_relaying();
   site_.edits.clears.set_horizon(site_.state.horizon());
-  bool has_more = false;
+  bool has_more = has_applied_flushes;
   for (Peer& peer : peers_) {
     poll_peer(peer);
     if (peer.link && peer.link->exchange) has_more |= peer.link->exchange->send();
     peer.log_reason();
   }
   poll_pruner();
-  poll_start_wait();
+  poll_start_wait(has_applied_flushes);
   site_.rounds.propagate();
   announce_time();
   announce_readiness();
@@ -95,9 +96,14 @@ void SiteMachine::poll_peer(Peer& peer) {
       std::ranges::any_of(peers_, [&](const Peer& other) { return &other != &peer && other.is_sending_backlog(); }));
 }
 
-void SiteMachine::poll_start_wait() {
-  StartWait::Finding finding{
-      .syncing = syncs_before_serving(), .unanswered = cannot_catch_up(), .has_accepted_writes = clients_have_written_};
+// A catch-up includes the flushes that it has brought.
+void SiteMachine::poll_start_wait(bool has_applied_flushes) {
+  const bool is_flushing = site_.state.has_unapplied_flush();
+  StartWait::Finding finding{.syncing = syncs_before_serving(),
+                             .unanswered = cannot_catch_up() || is_flushing,
+                             .catching_up = is_flushing,
+                             .advanced = has_applied_flushes,
+                             .has_accepted_writes = clients_have_written_};
   for (Peer& peer : peers_) peer.add_to(finding, start_wait_);
   start_wait_.poll(finding, site_.options.start_timeout, site_.env.now());
 }
@@ -252,8 +258,8 @@ bool SiteMachine::cannot_catch_up() const {
 Readiness SiteMachine::readiness() const {
   const bool waiting =
       syncs_before_serving() || (start_wait_.active() && start_wait_.goal() == StartWait::Goal::caught_up);
-  Readiness readiness{
-      waiting, waiting || continuity_.must_purge || cannot_catch_up() || std::ranges::any_of(peers_, &Peer::is_ahead)};
+  Readiness readiness{waiting, waiting || continuity_.must_purge || cannot_catch_up() ||
+                                   site_.state.has_unapplied_flush() || std::ranges::any_of(peers_, &Peer::is_ahead)};
   for (const Peer& peer : peers_) {
     if (peer.is_silent()) readiness.silent_peers.push_back(peer.name);
   }
@@ -302,10 +308,14 @@ KeyEditor SiteMachine::edit_expiry(Key key, std::optional<WallTime> expiry) {
   return open_editor(key);
 }
 
-KeyEditor SiteMachine::open_editor(Key key) {
+void SiteMachine::accept_write() {
   HOLDFAST_ASSERT(tracks_writes());
   site_.accepted_writes = true;
   if (site_.state.advanced_in != term()) site_.set_unshared();
+}
+
+KeyEditor SiteMachine::open_editor(Key key) {
+  accept_write();
   return {site_.edits, key, site_.clock.now()};
 }
 

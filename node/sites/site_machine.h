@@ -37,7 +37,7 @@ class SiteMachine {
 
   // --- Events, which must not occur within a transaction.
   // Runs the timers and sends at most one packet to each peer. Call it at the end of each turn, and at least every 100 ms.
-  // Returns whether there is more to send immediately.
+  // Returns whether there is more to do immediately.
   bool poll();
   // Only sends packets, and propagates nothing. Returns whether some peer has yet to be sent a write.
   bool flush();
@@ -70,7 +70,7 @@ class SiteMachine {
   WriteAccess write_access() const;
   // Returns the time that decides whether keys are expired.
   WallTime now() const { return to_wall(site_.state.clock.now(site_.env.wall_now())); }
-  // Returns whether there is a site state. Without one, the next six functions must not be called.
+  // Returns whether there is a site state. Without one, the next eight functions must not be called.
   bool tracks_writes() const { return site_.state.exists(); }
   KeyEditor edit(Key key);
   // Opens the editor for a command that only sets this expiry.
@@ -83,6 +83,10 @@ class SiteMachine {
   // has extended the key will send it again.
   bool frees_expired(bool memory_is_short) const;
   void free_expired(Key key);
+  // Records that all keys of this database, which is not empty, are about to be deleted.
+  void flush_database(int db);
+  // Returns false if a flush of so many keys would need metadata for each, and the limit has no room for that.
+  bool has_room_for_flush(uint64_t keys) const;
   // Propagates the records with which every transaction that changes data must end, also without a site state.
   void end_transaction();
   // The store has lost its latest transactions, and their records were not propagated.
@@ -93,7 +97,7 @@ class SiteMachine {
   void forward(const Publication& publication);
 
   // --- After a cache has taken a peer's data, it evicts the keys that its clients had changed, at all sites.
-  // These two note a client's write while there is no site state, and thus no editor.
+  // These two note a client's write that has no editor, as while there is no site state.
   void note_change(Key key);
   void note_flush(int db);
   // Returns a filter of these keys if some can be evicted now.
@@ -126,13 +130,17 @@ class SiteMachine {
   Result<> try_accept(ConnectionId connection, std::string_view greeting);
   bool receive_on_link(Peer& peer, const Message& message);
   void deliver(const Publications& publications);
+  void accept_write();
   KeyEditor open_editor(Key key);
+  bool members_apply_flushes() const;
+  // Applies a slice of the peers' flushes, and returns whether it has done so.
+  bool apply_flushes();
   void track_undelivered_keys();
   // Returns null at a site that keeps none.
   UndeliveredKeys* undelivered_keys();
   void prepare_purge(const Peer& donor);
   void poll_peer(Peer& peer);
-  void poll_start_wait();
+  void poll_start_wait(bool has_applied_flushes);
   bool syncs_before_serving() const;
   // Returns whether the dataset has other members, but this primary has never had a site-peer.
   bool cannot_catch_up() const;
@@ -157,6 +165,11 @@ class SiteMachine {
   Continuity& continuity_ = site_.env.continuity();
   bool awaits_purge_ = continuity_.must_purge;  // Data commands do.
   Eviction usual_eviction_ = continuity_.readiness.usual_eviction().value_or(site_.options.eviction);
+  struct FlushScan {
+    int db = 0;
+    Flush flush;
+    uint64_t cursor = 0;
+  } flush_scan_;
   Instant readiness_announced_at_;
   bool announcement_requested_ = true, readiness_requested_ = true;
   bool replica_has_synced_ = true;

@@ -8,6 +8,23 @@ namespace {
 
 enum StateFlags : uint8_t { kUnshared = 1, kHasTermEnds = 2, kHasVersion2 = 4, kStateFlags = 7 };
 
+// Flushes are stored among the received writes, with this in the upper half of the writer ID. A replica or a rollback with
+// 0.6.0 can then load the state, and keeps them. The lower half has the database and whether the flush is applied.
+constexpr uint64_t kFlushWriter = 0x464c5348;
+
+void put_received(std::string& to, const Received& received) {
+  put_word(to, received.writer);
+  put_number(to, received.time);
+  put_number(to, received.round);
+}
+
+void read_received(Decoder& from, SiteState& state) {
+  const Received received{from.word(), from.up_to(state.clock.latest()), from.round()};
+  if (received.writer >> 32 != kFlushWriter) return state.received.push_back(received);
+  const auto db = static_cast<int>(static_cast<uint32_t>(received.writer) >> 1);
+  state.flushes[db] = {received.time, received.round, (received.writer & 1) != 0};
+}
+
 }  // namespace
 
 bool is_valid_site_name(std::string_view name) {
@@ -19,6 +36,19 @@ bool is_valid_site_name(std::string_view name) {
 }
 
 Round SiteState::horizon() const { return highest_round - kRoundsKept; }
+
+uint64_t SiteState::oldest_protocol() const {
+  if (!flushes.empty()) return kFirstVersionWithFlushes;
+  return needs_version_2() ? 2 : 1;
+}
+
+bool SiteState::has_unapplied_flush() const {
+  return std::ranges::any_of(flushes, [](const auto& each) { return !each.second.is_applied; });
+}
+
+void SiteState::drop_old_flushes() {
+  std::erase_if(flushes, [this](const auto& each) { return !is_recent(each.second.round); });
+}
 
 // Every write arrives within three rounds. But if some sites have pruned it, the others can pass it on much later. It must
 // then leave alone the concurrent values that have settled meanwhile.
@@ -105,12 +135,11 @@ void put_state(std::string& to, const SiteState& state) {
   if (!state.needs_version_2()) return;
   put_number(to, state.merge_version);
   put_number(to, state.version_2_until);
-  put_number(to, state.received.size());
-  for (const Received& received : state.received) {
-    put_word(to, received.writer);
-    put_number(to, received.time);
-    put_number(to, received.round);
-  }
+  put_number(to, state.received.size() + state.flushes.size());
+  for (const Received& received : state.received) put_received(to, received);
+  for (const auto& [db, flush] : state.flushes)
+    put_received(to, {kFlushWriter << 32 | static_cast<uint64_t>(db) << 1 | (flush.is_applied ? 1U : 0U), flush.time,
+                      flush.round});
 }
 
 std::string read_site_name(Decoder& from) {
@@ -153,9 +182,9 @@ SiteState read_state(Decoder& from) {
   if (flags & kHasVersion2) {
     state.merge_version = static_cast<int>(from.up_to(2));
     state.version_2_until = from.round();
-    state.received.resize(from.up_to(kMaxReceived));
-    for (Received& received : state.received) received = {from.word(), from.up_to(state.clock.latest()), from.round()};
-    from.require(state.merge_version > 0 && state.needs_version_2());
+    for (uint64_t left = from.number(); left > 0 && from.ok(); --left) read_received(from, state);
+    from.require(state.merge_version > 0 && state.needs_version_2() && state.received.size() <= kMaxReceived);
+    state.drop_old_flushes();
   }
   from.require(state.round > 0 && state.reports.contains(state.name) && !state.standing_of(state.name).forgotten);
   return state;

@@ -15,6 +15,7 @@
 
 namespace holdfast::node::sites {
 
+inline constexpr uint64_t kFirstVersionWithFlushes = 3;  // of the protocol
 inline constexpr size_t kMaxMembers = 5;
 inline constexpr size_t kMaxKnownSites = 256;  // including the forgotten ones
 inline constexpr size_t kMaxReportedViews = 64;
@@ -50,7 +51,7 @@ struct Report {
   Round round = 0;
   View view = 0;
   // The cell types that the site can merge. Unknown bits are stored and relayed, so that a release with a new type can
-  // refuse it until all members report it. One bit stands for merge version 2.
+  // refuse it until all members report it. One bit stands for merge version 2, and one for flushes.
   uint64_t types = 0;
   auto operator<=>(const Report&) const = default;
 };
@@ -77,6 +78,15 @@ struct Received {
 };
 inline constexpr size_t kMaxReceived = 256;
 
+// A FLUSHDB, which stands for a clear of each key of its database. See site_flush.cc.
+struct Flush {
+  HybridTime time = 0;
+  Round round = 0;
+  bool is_applied = false;  // to all keys at this site
+  auto operator<=>(const Flush&) const = default;
+};
+using Flushes = std::map<int, Flush>;  // the latest one of each database
+
 struct SiteState {
   uint64_t dataset = 0;  // 0 if the node has no site state
   std::string name;
@@ -96,10 +106,15 @@ struct SiteState {
   Round version_2_until = 0;
   // A put or increment that is listed here, but has no metadata, has been removed and pruned. See pruning.h.
   std::vector<Received> received;
+  Flushes flushes;  // only recent ones
 
   bool exists() const { return dataset != 0; }
   Round horizon() const;
   bool needs_version_2() const { return version_2_until != 0; }
+  // Returns the oldest version of the protocol that can carry this dataset's metadata.
+  uint64_t oldest_protocol() const;
+  bool has_unapplied_flush() const;
+  void drop_old_flushes();
   // Returns whether a clear or put of this round can be new here, and still remove a value.
   bool is_recent(Round written_in) const;
   bool has_received(WriterId writer, HybridTime time) const;

@@ -67,6 +67,7 @@ class SiteStore {
   static constexpr size_t kMaxPrefetched = 16;
   virtual void prefetch(std::span<const Key>) {}
 
+  virtual uint64_t scan_keys(int db, uint64_t cursor, const std::function<void(Key key)>& visit) = 0;
   using KeyVisitor = std::function<void(Key key, std::string_view header, bool has_cell_metadata)>;
   virtual uint64_t scan_metadata(uint64_t cursor, const KeyVisitor& visit) = 0;
   virtual size_t metadata_bytes() const = 0;  // as counted toward the limit; zero if no key has metadata

@@ -1,14 +1,11 @@
-"""FLUSHDB and FLUSHALL at a site, which delete keys in slices."""
-
-import contextlib
-from collections.abc import Iterator
+"""FLUSHDB and FLUSHALL at a site, which are whole and need no metadata for each key."""
 
 import pytest
 
-from deployments import Refused, decoded
-from differential import Bare
-from harness import Workspace, free_port, patience, poll
-from sites import Site, Sites, call, pipeline
+from deployments import Refused
+from harness import Workspace, poll
+from releases import PREVIOUS, needs_previous
+from sites import AOF, Site, Sites, call, pipeline
 from tiers import long
 
 pytestmark = pytest.mark.ours
@@ -22,24 +19,6 @@ def fill(site: Site, database: int, count: int = KEYS, prefix: str = "key") -> N
 
 def size(site: Site, database: int) -> int:
     return pipeline(site.primary, [("SELECT", database), ("DBSIZE",)])[1]
-
-
-def set_limit(site: Site, limit: str) -> None:
-    call(site.primary, "CONFIG", "SET", "site-metadata-limit", limit)
-
-
-@contextlib.contextmanager
-def flush_at_the_limit(sites: Sites) -> Iterator[Bare]:
-    """Yields the caller of a flush at the first site, which a partition has stopped halfway."""
-    paris, _ = sites.start()
-    fill(paris, 0)
-    sites.wait_settled()
-    set_limit(paris, "100kb")
-    with sites.partition(paris), contextlib.closing(Bare(paris.entry.port, patience(60))) as client:
-        client.send("FLUSHDB", "ASYNC")
-        poll(lambda: paris.info()["site_metadata_bytes"] >= 100 << 10, 20, "the flush reaches the limit")
-        assert 0 < size(paris, 0) < KEYS
-        yield client
 
 
 @pytest.mark.parametrize("shape", ["pair", "recommended", long("classic")])
@@ -67,42 +46,57 @@ def test_a_flush_deletes_this_sites_keys_everywhere(space: Workspace, shape: str
         assert [site.info()["site_syncs"] for site in sites] == syncs
 
 
-def test_a_flush_continues_without_its_caller(space: Workspace) -> None:
-    with Sites(space) as sites:
-        paris, virginia = sites
-        with flush_at_the_limit(sites):
-            (caller,) = (line for line in paris("CLIENT", "LIST").splitlines() if "cmd=flushdb" in line)
-            assert paris("CLIENT", "KILL", "ID", caller.split()[0].removeprefix("id=")) == 1
-            set_limit(paris, "1gb")
-        poll(lambda: size(virginia, 0) == 0, 20, "all keys are deleted")
-
-
-def test_a_flush_fails_when_its_node_becomes_a_replica(space: Workspace) -> None:
-    with Sites(space) as sites, flush_at_the_limit(sites) as client:
-        paris, _ = sites
-        paris("REPLICAOF", "127.0.0.1", free_port())
-        with pytest.raises(Refused, match="READONLY"):
-            decoded(client.read())
-        assert size(paris, 0) > 0
-
-
-@pytest.mark.long
-def test_a_flush_fails_at_the_limit_once_the_rounds_stall(space: Workspace) -> None:
-    with Sites(space) as sites:
-        paris, virginia = sites
-        with flush_at_the_limit(sites) as client, pytest.raises(Refused, match="^OOM .*SITE FORGET virginia"):
-            decoded(client.read())
+def test_a_flush_during_an_outage_is_whole_and_takes_no_metadata(space: Workspace) -> None:
+    with Sites(space, AOF + "site-start-timeout 100\n", paris="pair", virginia="node") as sites:
+        paris, virginia = sites.start()
+        sites.wait_merge_version(2)
+        fill(paris, 0)
+        pipeline(paris.entry, [("RPUSH", "list", "a", "b"), ("HSET", "cart", "old", 1), ("EXPIRE", "cart", 9000)])
         sites.wait_settled()
-        assert paris("FLUSHDB") == "OK"
-        poll(lambda: size(virginia, 0) == 0, 20, "all keys are deleted")
+        syncs = [site.info()["site_syncs"] for site in sites]
+        call(paris.primary, "CONFIG", "SET", "site-metadata-limit", "100kb")
+        with sites.partition(paris):
+            pipeline(virginia.entry, [("HSET", "cart", "new", 1), ("RPUSH", "list", "unseen")])
+            requests = [("SET", "recent", 1), ("FLUSHALL",), ("FLUSHDB",), ("DBSIZE",), ("RPUSH", "list", "c", "d"), ("WAIT", 1, 0)]
+            assert pipeline(paris.entry, requests) == ["OK", "OK", "OK", 0, 2, 1]
+            assert [node.info("sites")["site_metadata_keys"] for node in paris.nodes] == [2, 2]
+            paris.primary.stop()
+            paris.start_node()
+        sites.wait_settled()
+        assert sorted(virginia("KEYS", "*")) == ["cart", "list"]
+        assert (paris("HKEYS", "cart"), paris("LRANGE", "list", 0, -1)) == (["new"], ["unseen", "c", "d"])
+        assert paris("TTL", "cart") > 0
+        assert [site.info()["site_syncs"] for site in sites] == [0, syncs[1]]
 
 
-@pytest.mark.long
-def test_the_proxy_continues_a_flush_after_a_failover(space: Workspace) -> None:
-    with Sites(space, paris="recommended", virginia="node") as sites:
-        paris, virginia = sites
-        with flush_at_the_limit(sites) as client:
-            paris.primary.kill()
-            assert decoded(client.read()) == "OK"
+def test_a_flush_that_needs_metadata_for_each_key_is_whole_or_refused(space: Workspace) -> None:
+    with Sites(space, "site-merge-version 1\n") as sites:
+        paris, virginia = sites.start()
+        fill(paris, 0)
+        sites.wait_settled()
+        paris("CONFIG", "SET", "site-metadata-limit", "100kb")
+        with pytest.raises(Refused, match="^OOM The flush was not executed"):
+            paris("FLUSHDB")
+        assert size(paris, 0) == KEYS
+        paris("CONFIG", "SET", "site-metadata-limit", "10mb")
+        paris("SITE", "WAIT", 0)
+        assert pipeline(paris.entry, [("FLUSHDB",), ("DBSIZE",)]) == ["OK", 0]
         sites.wait_settled()
         assert size(virginia, 0) == 0
+
+
+@needs_previous
+@pytest.mark.parametrize("old", ["peer", "replica"])
+def test_a_flush_reaches_the_nodes_of_the_previous_release(space: Workspace, old: str) -> None:
+    with Sites(space, paris="pair", virginia="node") as sites:
+        paris, virginia = sites
+        previous = {"kind": f"{PREVIOUS}/holdfast-node"}
+        paris.start_node(0)
+        replica = paris.start_node(1, **(previous if old == "replica" else {}))
+        virginia.start(**(previous if old == "peer" else {}))
+        fill(paris, 0, 100)
+        sites.wait_settled()
+        assert pipeline(paris.entry, [("FLUSHALL",), ("SET", "new", 1)]) == ["OK", "OK"]
+        sites.wait_settled()
+        assert virginia("KEYS", "*") == ["new"]
+        assert "drops the state" not in replica.log()

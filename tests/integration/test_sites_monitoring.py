@@ -30,7 +30,7 @@ def test_the_primary_its_replica_and_a_sentinel_show_a_partition(space: Workspac
         conf = f"sentinel monitor shop 127.0.0.1 {primary.port} 2\nsentinel down-after-milliseconds shop 60000\n"
         (dataset,) = {site.info()["site_dataset"] for site in sites}
         assert re.fullmatch("x[0-9a-f]{16}", dataset) and primary.info("default")["site_links_up"] == 1
-        assert {"state": "linked", "member": 1, "protocol": 2, "reason": ""}.items() <= paris.peer(virginia).items()
+        assert {"state": "linked", "member": 1, "protocol": 3, "reason": ""}.items() <= paris.peer(virginia).items()
         with sites.partition(paris):
             paris("MSET", "a", 1, "b", 2)
             poll(lambda: paris.peer(virginia)["lag_ms"] > 500 and paris.peer(virginia)["reason"], 30, "the lag grows")

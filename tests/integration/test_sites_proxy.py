@@ -126,18 +126,13 @@ def test_a_peer_that_does_not_read_fills_no_buffer_of_the_proxy(space: Workspace
         poll(lambda: at.virginia("DBSIZE") == 64, 60, "the peer has caught up")
 
 
-def test_site_wait_and_a_flush_continue_at_the_next_primary(space: Workspace) -> None:
-    with proxied(space) as at, PlainClient(at.proxy.port) as waiting, PlainClient(at.proxy.port) as flushing:
+def test_site_wait_continues_at_the_next_primary(space: Workspace) -> None:
+    with proxied(space) as at, PlainClient(at.proxy.port) as waiting:
         old = at.paris.nodes[0]
-        call(old, "MSET", *(word for key in range(20000) for word in (key, 1)))
-        at.sites.wait_settled()
-        call(old, "CONFIG", "SET", "site-metadata-limit", 100_000)
         with at.sites.partition(at.paris):
+            call(old, "SET", "key", 1)
             waiting.send("SITE WAIT 0")
             poll(lambda: old.info("clients")["blocked_clients"], 20, "SITE WAIT is blocked")
-            flushing.send("FLUSHDB", "INCR after")
-            poll(lambda: 1 < call(old, "DBSIZE") < 20000, 20, "the flush waits at the limit")
             hand_over(at)
-        assert [waiting.read(), flushing.read(), flushing.read()] == [1, "OK", 1]
-        at.sites.wait_settled()
-        assert at.virginia("KEYS", "*") == ["after"]
+        assert waiting.read() == 1
+        assert at.virginia("GET", "key") == "1"

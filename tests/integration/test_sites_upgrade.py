@@ -81,26 +81,26 @@ def test_a_rolling_restart_of_all_sites_needs_no_sync(space: Workspace, shape: s
 def test_a_later_release_links_only_while_it_speaks_this_protocol(space: Workspace) -> None:
     with Sites(space, AOF) as sites:
         paris, virginia = sites
-        versions = [2, 3]
+        versions = [3, 4]
         for relay in sites.relays(paris):
             relay.close()
         paris.relays["virginia"] = [LaterRelease(virginia.ports[0], False, versions)]
         virginia.relays["paris"] = [LaterRelease(paris.ports[0], True, versions)]
         sites.start()
         assert all(relay.rewritten for relay in sites.relays(paris))
-        assert paris.peer(virginia)["protocol"] == 2
+        assert paris.peer(virginia)["protocol"] == 3
         before = syncs(sites)
 
         with sites.load() as load:
             with sites.partition(paris):
-                versions[:] = [3, 4]
+                versions[:] = [4, 5]
             for site in sites:
-                site.primary.wait_log("site virginia speaks protocol versions 3 to 4, but site paris speaks 2 to 2; upgrade site paris")
+                site.primary.wait_log("site virginia speaks protocol versions 4 to 5, but site paris speaks 2 to 3; upgrade site paris")
             poll(lambda: "upgrade site paris" in paris.peer(virginia)["reason"], 20, "INFO names the remedy")
             assert paris.peer(virginia)["state"] == "connecting"
             load.wait_writes()
 
-            versions[:] = [1, 2]
+            versions[:] = [2, 3]
             sites.wait_linked()
         sites.wait_settled()
         load.assert_counted(paris)

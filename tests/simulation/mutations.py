@@ -214,6 +214,11 @@ MUTATIONS = [
     Mutation("locks-displace-invalidations", SITE_SCENARIOS, PRUNING, "if (header.expiry_stamp) return", "return"),
     Mutation("pruned-put-returns", SITES, CELL_MERGE, "input_.state.has_received(put.stamp.writer, put.stamp.time)", "false"),
     Mutation("pruned-increment-returns", SITE_SCENARIOS, CELL_MERGE, "input_.state.has_received(tally.writer, tally.made.count)", "false"),
+    # A flush is whole, and needs no metadata for settled keys.
+    Mutation("flush-clears-each-key", SITES, "node/sites/site_flush.cc", "has_flush = members_apply_flushes();", "has_flush = false;"),
+    Mutation("flush-is-not-relayed", SITES, SITE_EXCHANGE, "if (site_.edits.relays) ++site_.flushes_version;", ""),
+    Mutation("flush-loses-the-expiry", SITE_SCENARIOS, KEY_MERGE, "header_.expiry && known.round < clear.round", "false"),
+    Mutation("rounds-outrun-a-flush", SITE_SCENARIOS, "node/sites/site_upkeep.cc", " || site_.state.has_unapplied_flush()", ""),
     # Sites relay only around a failed site link, and use version 2 only with each other.
     Mutation("relaying-does-not-resend", SITES, "node/sites/site_upkeep.cc", "peer.link->exchange->resend();", "{}"),
     Mutation("direct-writes-overtake", SITES, SITE_EXCHANGE, "if (waits_for_earlier_writes(packet)) return {false};", ""),
@@ -228,8 +233,8 @@ MUTATIONS = [
              "const std::shared_ptr<void> at_return(nullptr, [&](void*) { site_.rounds.learn_round(packet.highest_round); });"),
     Mutation("take-stale-packets", SITE_SCENARIOS, SITE_EXCHANGE, "if (overtaken) return {};", ""),
     Mutation("report-first", SITES, SITE_EXCHANGE,
-             "if (packet.ends_batch) packet.reports = std::exchange(batch_reports_, {});",
-             "packet.reports = site_.rounds.published_reports();"),
+             "if (packet.ends_batch) {\n    packet.reports = std::exchange(batch_reports_, {});",
+             "packet.reports = site_.rounds.published_reports();\nif (packet.ends_batch) {"),
     Mutation("report-unreplicated", SITES, ROUNDS, " || !is_durable(unpublished_->offset)", ""),
     Mutation("no-view", SITE_SCENARIOS, ROUNDS, " && report.view == view_", ""),
     Mutation("idle-rounds", SITE_SCENARIOS, ROUNDS, "if (!needs_next_round()) {", "if (false) {"),

@@ -110,13 +110,6 @@ std::optional<Keyspace::Free> read_flush_mode(Call& call) {
   return std::nullopt;
 }
 
-// The site has deleted the keys while this request waited. It still counts as a write, so that WAIT covers them.
-void finish_flush_at_site(Call& call) {
-  call.keys.add_dirty(1);
-  call.no_propagation();
-  call.reply.ok();
-}
-
 // Returns whether freeing the keys would take more than a fraction of a millisecond. Test suites flush small databases
 // all the time, and should not have to wait for another thread.
 bool would_delay_others(Keyspace& keys, int db) {
@@ -134,7 +127,6 @@ bool would_delay_others(Keyspace& keys, int db) {
 void flush_databases(Call& call, int db) {
   const auto how = read_flush_mode(call);
   if (!how) return;
-  if (call.cells != nullptr) return finish_flush_at_site(call);
   call.keys.flush(db, would_delay_others(call.keys, db) ? Keyspace::Free::lazily : *how);
   call.force_propagation();
   call.reply.ok();

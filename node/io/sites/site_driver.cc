@@ -23,7 +23,7 @@ constexpr Millis kLongestStepInterval{25};
 constexpr uint64_t kDefaultMetadataLimit = 1ULL << 30;
 // A key that was written whole travels in one packet, so a limit that suits clients could stall a site link for good.
 constexpr uint64_t kLowestMessageLimit = 1ULL << 30;
-constexpr double kSiteTaskShare = 0.5;  // of the executor's time, for a sweep or a flush
+constexpr double kSiteTaskShare = 0.5;  // of the executor's time, for a sweep
 
 }  // namespace
 
@@ -67,8 +67,6 @@ SiteDriver::SiteDriver(const Parts& parts)
       sweep_task_(parts.background.add([this](Instant until) {
         return !within_command() && !node_.loading() && run_as_task([&] { return dataset_.sweep(until); });
       })),
-      flush_task_(parts.background.add(
-          [this](Instant until) { return may_propagate() && run_as_task([&] { return recorder_.slice(until); }); })),
       timer_(parts.server.io()) {
   node_.site().control = this;
   parts.host.on_ping_or_sync([this](bool synced) {
@@ -150,7 +148,7 @@ bool SiteDriver::run_parts() {
   if (!is_named_primary()) waits_.interrupt();
   waits_.poll(machine_.get(), dataset_.state().round);
   recorder_.end_turn();
-  request_background_work();
+  if (dataset_.wants_sweep()) parts_.background.want(sweep_task_, kSiteTaskShare);
   return has_more;
 }
 
@@ -160,11 +158,6 @@ bool SiteDriver::within_command() const {
 
 bool SiteDriver::may_propagate() const {
   return group_.is_confirmed_primary() && !within_command() && !node_.loading() && !group_.stream_frozen();
-}
-
-void SiteDriver::request_background_work() {
-  if (recorder_.wants_slice()) parts_.background.want(flush_task_, kSiteTaskShare);
-  if (dataset_.wants_sweep()) parts_.background.want(sweep_task_, kSiteTaskShare);
 }
 
 // --- The machine's lifetime.

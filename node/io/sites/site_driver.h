@@ -95,7 +95,6 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   void settle_name();
   void drop_state();
   sites::Eviction eviction() const;
-  void request_background_work();
   void promoted();
   void demoted();
   void sync_installed(const Result<>& result);
@@ -150,7 +149,7 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   SiteSync sync_;
   sites::Continuity continuity_;
   std::unique_ptr<sites::SiteMachine> machine_;
-  const SlicePlanner::TaskId sweep_task_, flush_task_;
+  const SlicePlanner::TaskId sweep_task_;
 
   net::Timer timer_;
   Instant stepped_at_{};

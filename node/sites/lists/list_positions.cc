@@ -131,6 +131,10 @@ void ListPositions::touched(int db, std::string_view key) {
   if (entry == nullptr || entry->type() != ValueType::list) tables->erase(table, key, Keyspace::Free::lazily);
 }
 
+void ListPositions::flush(int db) {
+  if (Keyspace* tables = node_.keys().site_tables()) tables->flush(positions_table(db), Keyspace::Free::lazily);
+}
+
 void ListPositions::record(sites::KeyEditor& editor, Key key, const ListWrite& write) {
   PositionRecord record{key};
   std::string bytes;

@@ -30,6 +30,8 @@ class ListPositions final : private KeyspaceObserver {
 
   // Must be on while the dataset has a site state, on replicas and during the replay of an AOF too.
   void set_active(bool active) { watch_keys(active); }
+  // A flush is about to delete all keys of this database.
+  void flush(int db);
 
   // --- Commands on a primary ---
   // Records a change that is about to be made. The key must be a list or missing; an expired one must be deleted first.

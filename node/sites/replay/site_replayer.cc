@@ -104,6 +104,11 @@ void SiteReplayer::begin_transaction() {
   watch_keys(true);
 }
 
+void SiteReplayer::before_flush(int db) {
+  changed_ = true;
+  if (watches_keys()) dataset_.positions().flush(db);
+}
+
 void SiteReplayer::end_transaction() {
   if (!watches_keys()) return;
   watch_keys(false);

@@ -30,7 +30,7 @@ class SiteReplayer final : public SiteReplay, private KeyspaceObserver {
   void request_full_sync(std::string_view reason);
 
   void touched(int, std::string_view) override { changed_ = true; }
-  void before_flush(int) override { changed_ = true; }
+  void before_flush(int db) override;
   void before_swap(int, int) override { changed_ = true; }
 
   SiteDataset& dataset_;

@@ -48,6 +48,11 @@ void KeyspaceStore::prefetch_cells(const sites::CellList& cells, size_t first) {
   prefetch_lookups(std::span(lookups).first(count));
 }
 
+uint64_t KeyspaceStore::scan_keys(int db, uint64_t cursor, const std::function<void(sites::Key)>& visit) {
+  if (db >= databases()) return 0;  // A file can have the flush of a database that this node does not have.
+  return keys_.scan(db, cursor, [&](const Entry& entry) { visit({db, entry.key()}); });
+}
+
 void KeyspaceStore::end_merge() {
   if (staged_) write_staged();
   std::string().swap(staged_name_);

@@ -30,6 +30,7 @@ class KeyspaceStore final : public sites::SiteStore, private sites::KeyStore {
   // --- SiteStore.
   sites::KeyStore& open(sites::Key key) override;
   void prefetch(std::span<const sites::Key> keys) override;
+  uint64_t scan_keys(int db, uint64_t cursor, const std::function<void(sites::Key)>& visit) override;
   uint64_t scan_metadata(uint64_t cursor, const KeyVisitor& visit) override { return metadata_.scan(cursor, visit); }
   size_t metadata_bytes() const override { return metadata_.charged_bytes(); }
   void reset_metadata() override;

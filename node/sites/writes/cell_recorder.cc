@@ -53,7 +53,8 @@ void CellRecorder::run(Call& call) {
     keys_.add_dirty(1);
     call.no_propagation();
   }
-  if (keys_.changes() != changes || keys_.stats().expired_keys != expired_keys) dataset_.machine()->end_transaction();
+  if (std::exchange(has_flushed_, false) || keys_.changes() != changes || keys_.stats().expired_keys != expired_keys)
+    dataset_.machine()->end_transaction();
   call.node.effects().release();
 }
 
@@ -178,7 +179,13 @@ void CellRecorder::touched(int db, std::string_view key) {
 }
 
 void CellRecorder::before_flush(int db) {
-  if (watches_keys()) dataset_.machine()->note_flush(db);
+  if (!watches_keys()) return;
+  sites::SiteMachine& machine = *dataset_.machine();
+  machine.note_flush(db);
+  if (!machine.tracks_writes()) return;
+  has_flushed_ = true;
+  if (keys_.key_count(db) > 0) machine.flush_database(db);
+  dataset_.positions().flush(db);
 }
 
 void CellRecorder::rewrite_unnamed(Call& call) {

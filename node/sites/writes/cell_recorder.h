@@ -67,7 +67,8 @@ class CellRecorder final : private CellWrites, private KeyspaceObserver {
   Keyspace& keys_;
   sites::OwnedKey named_{sites::Key()};  // Its database is always the command's.
   bool has_named_ = false;
-  bool expiring_ = false;  // The current change removes an expired key.
+  bool has_flushed_ = false;  // Even the flush of an empty database is propagated, so it needs a state record.
+  bool expiring_ = false;     // The current change removes an expired key.
   std::vector<UnnamedKey> unnamed_;
 };
 

@@ -16,8 +16,6 @@
 #include "node/sites/site_machine.h"
 #include "node/sites/store/site_dataset.h"
 #include "node/sites/writes/cell_recorder.h"
-#include "node/sites/writes/held_clients.h"
-#include "node/sites/writes/sliced_flushes.h"
 #include "node/sites/writes/write_rules.h"
 
 namespace holdfast::node {
@@ -49,6 +47,13 @@ bool tracks_writes(const SiteDataset& dataset) {
 
 WriteAccess write_access(const SiteDataset& dataset) {
   return tracks_writes(dataset) ? dataset.machine()->write_access() : WriteAccess::allowed;
+}
+
+bool has_room_for_flush(SiteDataset& dataset, const Request& request) {
+  if (!tracks_writes(dataset)) return true;
+  const bool all = request.spec().name == "flushall";
+  return dataset.machine()->has_room_for_flush(all ? dataset.store().key_count()
+                                                   : dataset.node().keys().key_count(request.session.db));
 }
 
 bool is_unnamed(const SiteDataset& dataset) {
@@ -104,7 +109,7 @@ void postpone_write(Call& call) {
 }  // namespace
 
 struct SiteRecorder::Parts {
-  explicit Parts(SiteDataset& dataset) : cells(dataset), flushes(dataset) {}
+  explicit Parts(SiteDataset& dataset) : cells(dataset) {}
 
   const WriteRule& rule_of(const command::CommandInfo& command) {
     const auto id = static_cast<size_t>(command.id);
@@ -114,7 +119,6 @@ struct SiteRecorder::Parts {
   }
 
   CellRecorder cells;
-  SlicedFlushes flushes;
   std::vector<const WriteRule*> rules;  // by command ID
   std::vector<uint64_t> waiting_for_data, waiting_to_write;
   bool has_written = false;  // in the current transaction or script
@@ -159,7 +163,10 @@ std::optional<std::string> SiteRecorder::refusal(const Request& request) const {
     if (rule.kind == WriteRule::Kind::refused) return unsupported_at_site(shown_name(request), rule.reason);
     if (rule.kind == WriteRule::Kind::flush && (!from_client || will_be_queued(request))) {
       return unsupported_at_site(shown_name(request) + " in a transaction or script",
-                                 "a site deletes its keys gradually");
+                                 "the other sites delete the keys gradually");
+    }
+    if (rule.kind == WriteRule::Kind::flush && !has_room_for_flush(dataset_, request)) {
+      return "OOM The flush was not executed, because not all sites are known to run a release after 0.6.0, so each key would need room within 'site-metadata-limit'. Upgrade all sites, or raise the limit.";
     }
   }
   const bool begins_write = (request.flags & command::kWrite) != 0 && request.from != Request::From::queue &&
@@ -178,8 +185,6 @@ bool SiteRecorder::holds(const Request& request) {
   if (!uses_data(request) || will_be_queued(request)) return false;
   if (data_access(dataset_) == DataAccess::wait) {
     parts().waiting_for_data.push_back(request.session.id);
-  } else if (request.spec().has(command::kWrite) && parts().rule_of(request.command).kind == WriteRule::Kind::flush) {
-    if (!tracks_writes(dataset_) || !parts().flushes.holds(request)) return false;
   } else if (may_write(request) && write_access(dataset_) == WriteAccess::wait) {
     parts().waiting_to_write.push_back(request.session.id);
   } else {
@@ -218,22 +223,16 @@ void SiteRecorder::run(Call& call) {
 void SiteRecorder::end_turn() {
   if (parts_ == nullptr) return;
   const auto resume = [&](std::vector<uint64_t>& clients) {
-    for (const uint64_t client : std::exchange(clients, {})) resume_held_client(dataset_.node().server(), client);
+    for (const uint64_t client : std::exchange(clients, {})) {
+      server::Session* session = dataset_.node().server().find(client);
+      if (session == nullptr) continue;
+      session->blocked = false;
+      session->resume();
+    }
   };
   if (!parts_->waiting_for_data.empty() && data_access(dataset_) != DataAccess::wait) resume(parts_->waiting_for_data);
   if (!parts_->waiting_to_write.empty() && write_access(dataset_) != WriteAccess::wait)
     resume(parts_->waiting_to_write);
-  parts_->flushes.end_turn();
-}
-
-// Waiting writes come first, or a flush would take all the room that settled metadata leaves.
-bool SiteRecorder::wants_slice() const {
-  return parts_ != nullptr && parts_->waiting_to_write.empty() && parts_->flushes.wants_slice();
-}
-
-bool SiteRecorder::slice(Instant until) {
-  if (wants_slice()) parts_->flushes.slice(until);
-  return wants_slice();
 }
 
 }  // namespace holdfast::node

@@ -4,7 +4,6 @@
 
 #include <memory>
 
-#include "common/time/clock.h"
 #include "node/engine/site_writes.h"
 
 namespace holdfast::node {
@@ -22,10 +21,6 @@ class SiteRecorder final : public SiteWrites {
   // Resumes the clients that need not wait any more. Call it after each poll of the machine, at least every 100 ms while
   // site-name is set, and once after site-name has been removed.
   void end_turn();
-  // Returns whether FLUSHDB or FLUSHALL can delete keys now.
-  bool wants_slice() const;
-  // Deletes keys until about `until`, and returns wants_slice().
-  bool slice(Instant until);
 
   // --- SiteWrites.
   WriteStatus add_obstacles(WriteStatus status) const override;

@@ -9,7 +9,7 @@ namespace holdfast::node {
 struct WriteRule {
   enum class Kind : uint8_t {
     merged,   // The handler may still refuse some arguments.
-    flush,    // See sliced_flushes.h.
+    flush,    // See site_flush.cc.
     local,    // It changes no key, and is not forwarded.
     refused,  // `reason` completes the error.
   };

@@ -123,6 +123,32 @@ void transfer(Primary& primary) {
   primary.end_transaction();
 }
 
+void record_flush(Primary& primary, int db) {
+  World& world = primary.world;
+  Dataset& data = primary.data;
+  world.note("{} flushes database {}", primary.label, db);
+  const HybridTime began = data.state.clock.latest();
+  std::map<OwnedKey, std::string> headers;
+  for (const OwnedKey& key : world.oracle.keys_of(db)) headers.emplace(key, data.store.open(key).header());
+  const bool must_be_compact = Safeguards::needs_compact_flush(primary);
+  primary.machine->flush_database(db);
+  const auto flush = data.state.flushes.find(db);
+  const HybridTime flushed_at =
+      flush != data.state.flushes.end() && flush->second.time > began ? flush->second.time : 0;
+  for (const auto& [key, before] : headers) {
+    const bool has_own_clear = data.store.open(key).header() != before;
+    if (has_own_clear && before.empty() && must_be_compact) world.fail("a flush adds metadata for key '{}'", key.name);
+    if (!has_own_clear && flushed_at == 0) continue;
+    // Merge version 1 removes recently written cells by puts.
+    for (const auto& [cell, metadata] : unsettled_cells(data, key)) {
+      if (metadata.put && metadata.put->stamp.time > began)
+        primary.note_client_write(
+            key, {.kind = Write::Kind::put, .stamp = metadata.put->stamp, .cell = cell, .by_time = true});
+    }
+    primary.note_client_write(key, {.kind = Write::Kind::clear, .flushed_at = has_own_clear ? 0 : flushed_at});
+  }
+}
+
 void note_without_state(Primary& primary, Key key) {
   primary.safeguards.client_changed(key);
   primary.machine->note_change(key);
@@ -312,14 +338,25 @@ size_t increment(Primary& primary) {
   return command.add(kStringCell, {1});
 }
 
+void flush_database(Primary& primary, int db) {
+  MemoryStore& store = primary.data.store;
+  const auto is_flushed = [&](const auto& each) { return each.first.db == db; };
+  primary.begin_transaction();
+  primary.machine->note_flush(db);
+  if (primary.machine->tracks_writes() && std::ranges::any_of(store.values, is_flushed)) record_flush(primary, db);
+  for (const auto& [key, value] : store.values) {
+    if (key.db != db) continue;
+    store.changed.insert(key);
+    primary.safeguards.client_changed(key);
+  }
+  std::erase_if(store.values, is_flushed);
+  primary.end_transaction();
+}
+
 void flush_all(Primary& primary) {
   primary.begin_transaction();
-  for (const Key key : {kDebitKey, kCreditKey}) Command(primary, key).remove();
+  for (int db = 0; db < primary.data.store.databases(); ++db) flush_database(primary, db);
   primary.end_transaction();
-  while (!primary.data.store.values.empty()) {
-    const OwnedKey key = primary.data.store.values.begin()->first;
-    Command(primary, key).remove();
-  }
 }
 
 std::vector<std::pair<OwnedCell, CellMetadata>> unsettled_cells(Dataset& data, Key key) {

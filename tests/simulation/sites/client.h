@@ -73,6 +73,7 @@ void set_string(Primary& primary, Key key, const std::string& value);
 void delete_key(Primary& primary, Key key);
 // Increments kCounterKey, and returns the number of the write.
 size_t increment(Primary& primary);
+void flush_database(Primary& primary, int db);
 void flush_all(Primary& primary);
 // Returns whether the two keys that each transfer writes in one transaction are equal.
 bool accounts_balance(MemoryStore& store);

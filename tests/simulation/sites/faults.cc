@@ -29,7 +29,7 @@ class RandomHistory : public World {
     if (chance(0.1)) configure([&](SiteOptions& options) { options.never_evicts = chance(0.5); });
     if (chance(0.25)) {
       for (Site& site : sites) {
-        if (chance(0.6)) site.options.protocol_version = site.options.merge_version = 1;
+        if (chance(0.6)) site.options.protocol_version = site.options.merge_version = pick({1, 1, 2});
       }
       configure([](SiteOptions&) {});
     }
@@ -88,12 +88,13 @@ class RandomHistory : public World {
     }
   }
 
-  // A site of 0.5.0 is upgraded with its unmerged writes. An upgraded one may prepare for a rollback, and give that up.
+  // A site of an earlier release is upgraded with its unmerged writes. A current one may prepare for a rollback, and give that up.
   void change_version(int site) {
     SiteOptions& options = sites[site].options;
-    if (options.protocol_version < 2) {
+    if (options.protocol_version < kProtocolVersion) {
       note("{} is upgraded", site_name(site));
-      options.protocol_version = options.merge_version = 2;
+      ++options.protocol_version;
+      options.merge_version = 2;
       at(site).replica_absent = false;
       at(site).replicate();
       restart(site, at(site).replica);
@@ -118,7 +119,7 @@ class RandomHistory : public World {
     if (!primary.machine->tracks_writes()) {
       if (settings.cache || (has_disasters() && chance(0.1))) set_string(primary, {0, "string"}, "early");
       if (settings.cache && chance(0.3)) delete_key(primary, {0, pick({"string", "fields", "cart"})});
-    } else if (chance(0.01) && (primary.site == 0 || settings.faults != Faults::network)) {
+    } else if (chance(flush_rate_) && (primary.site == 0 || settings.faults != Faults::network)) {
       flush_all(primary);
     } else {
       run_command(primary, workloads_[random().below(workloads_.size())]);
@@ -226,6 +227,7 @@ class RandomHistory : public World {
   }
 
   const int most_skew_ = pick({0, 300, 12'000});
+  const double flush_rate_ = pick({0.01, 0.01, 0.1});
   const bool has_sentinels_ = chance(0.6);
   std::array<Workload, 3> workloads_{};
   bool founded_ = false;

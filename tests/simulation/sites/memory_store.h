@@ -42,6 +42,13 @@ class MemoryStore final : public SiteStore, private KeyStore {
     position_ = position_of(key.name, key.db);
     return *this;
   }
+  uint64_t scan_keys(int db, uint64_t cursor, const std::function<void(Key)>& visit) override {
+    std::map<uint64_t, Key> keys;
+    for (const auto& [key, value] : values) {
+      if (key.db == db) keys.emplace(position_of(key.name, db), key);
+    }
+    return scan(keys, cursor, visit);
+  }
   uint64_t scan_metadata(uint64_t cursor, const KeyVisitor& visit) override {
     return scan(metadata_, cursor, [&](const Entry& entry) { visit(entry.key, entry.header, !entry.cells.empty()); });
   }

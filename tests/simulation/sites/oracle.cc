@@ -64,10 +64,28 @@ Writes Oracle::note_founding(const MemoryStore& store) {
 Writes Oracle::conveyed_by(const KeyChange& change) const {
   const History& history = keys_.at(OwnedKey(change.key));
   Writes conveyed = history.of_header;
+  for (const size_t number : known_of(history, history.clears)) {
+    if (writes_[number].flushed_at > change.header.clear.value_or(Clear()).repetition) conveyed.reset(number);
+  }
   change.for_each_cell([&](const CellChange& cell) {
     if (const auto found = history.of_cell.find(cell.cell); found != history.of_cell.end()) conveyed |= found->second;
   });
   return conveyed;
+}
+
+Writes Oracle::conveyed_by(int db, const Flush& flush) const {
+  Writes conveyed;
+  for (const OwnedKey& key : keys_of(db)) {
+    for (const size_t number : keys_.at(key).writes) conveyed.set(number, writes_[number].flushed_at == flush.time);
+  }
+  return conveyed;
+}
+
+std::vector<OwnedKey> Oracle::keys_of(int db) const {
+  std::vector<OwnedKey> keys;
+  std::ranges::copy_if(keys_ | std::views::keys, std::back_inserter(keys),
+                       [&](const OwnedKey& key) { return key.db == db; });
+  return keys;
 }
 
 bool Oracle::is_causal(const Writes& arrived, const Writes& known) const {

@@ -37,8 +37,9 @@ struct Write {
   double amount = 0;
   std::optional<WallTime> expiry;
   Writes seen;
-  bool by_time = false;  // It is a put of merge version 1.
-  bool evicts = false;   // It is a clear that stands for an eviction of merge version 1.
+  bool by_time = false;       // It is a put of merge version 1.
+  bool evicts = false;        // It is a clear that stands for an eviction of merge version 1.
+  HybridTime flushed_at = 0;  // It is a clear that has no metadata of its own, because this flush stands for it.
 };
 
 class Oracle {
@@ -48,9 +49,11 @@ class Oracle {
   // Returns new writes that produce the contents of this store.
   Writes note_founding(const MemoryStore& store);
   size_t size() const { return writes_.size(); }
+  std::vector<OwnedKey> keys_of(int db) const;
 
   // Returns the writes that a key change conveys, if its sender has them.
   Writes conveyed_by(const KeyChange& change) const;
+  Writes conveyed_by(int db, const Flush& flush) const;
   // Returns whether every write in `arrived` has seen only writes in `known`.
   bool is_causal(const Writes& arrived, const Writes& known) const;
   // A site that knows these writes has pruned these cells. The string's cell stands for the header, without which a write

@@ -216,6 +216,7 @@ bool Primary::receive(Connection& connection, std::string_view message) {
   gives_up_order_ = may_wait && gives_up_order(connection);
   const auto merged = world.outcome.packets;
   const bool taken = machine->receive(connection.id, message);
+  arriving_on_ = nullptr;
   // A packet that is skipped does not end the wait, because the slow site link has not delivered what it was waiting for.
   if (may_wait && world.outcome.packets > merged && !connection.has_waited_long) connection.held_since.reset();
   if (!taken && !connection.held_since) connection.held_since = now();
@@ -232,6 +233,7 @@ bool Primary::begin_merge() {
 }
 
 void Primary::end_merge() {
+  if (arriving_on_ == nullptr) return world.note("{} applies a slice of a flush", label);
   ++world.outcome.packets;
   safeguards.check_merge(*this, arriving_on_->eviction);
   const Settings& settings = world.settings;
@@ -256,6 +258,7 @@ void Primary::end_merge() {
   if (world.is_out_of_order || world.has_pruned) return;
   if (!world.oracle.is_causal(arrived, data.writes))
     world.fail("a write has arrived at {} before one that it had seen", label);
+  if (data.state.has_unapplied_flush()) return;
   if (!accounts_balance(data.store)) world.fail("half of a transaction has reached {}", label);
   if (world.chance(0.1)) check_against_oracle();
 }
@@ -358,6 +361,7 @@ Writes Primary::conveyed_by(const Packet& packet, Connection& connection) {
   for (KeyChange change; read_key_change(keys, data.store.databases(), change);) {
     conveyed |= world.oracle.conveyed_by(change) & data.writes;
   }
+  for (const auto& [db, flush] : packet.flushes) conveyed |= world.oracle.conveyed_by(db, flush) & data.writes;
   if (packet.ends_batch) conveyed |= *std::exchange(connection.batch_writes, std::nullopt);
   return conveyed;
 }

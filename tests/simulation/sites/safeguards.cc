@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/sites/merge_version.h"
 #include "tests/simulation/sites/world.h"
 
 namespace holdfast::simulation::sites {
@@ -56,6 +57,13 @@ void Safeguards::check_first_service(Primary& primary) {
     if (peer != nullptr && peer->label == debt.label && !includes(primary.data.writes, debt.writes))
       world.fail("{} serves before it has caught up with {}", primary.label, debt.label);
   }
+}
+
+bool Safeguards::needs_compact_flush(const Primary& primary) {
+  const SiteState& state = primary.data.state;
+  return state.merge_version >= 2 && std::ranges::all_of(state.reports, [](const auto& each) {
+           return (each.second.types & kReportsFlushes) != 0;
+         });
 }
 
 // With network faults alone, no other site deletes that key. After urgent pruning, an eviction cannot be cancelled.

@@ -2,6 +2,7 @@
 //   - After a start, it serves only once it has what its reachable peers had, unless a timeout has expired.
 //   - It merges nothing from a site that evicts keys which it must keep.
 //   - No other site's eviction takes a key that its clients are reading.
+//   - Once all members have reported a current release, its flush adds no metadata for a key that had none.
 //   - A cache that relinks refuses no write because of a peer, and needs no operator after sites have forgotten each other.
 //   - If a cache syncs by itself after a start, no key that its clients have written or deleted since gets the peer's value.
 #pragma once
@@ -23,6 +24,7 @@ class Safeguards {
   void started(Primary& primary, bool from_files);
   void check(Primary& primary);
   static void check_after_poll(Primary& primary);
+  static bool needs_compact_flush(const Primary& primary);
   void check_merge(Primary& primary, const Eviction& sender) const;
   void client_changed(Key key) { changed_.emplace(key); }
   // The site has founded a dataset or begun a round, so its data is no longer from before its start.

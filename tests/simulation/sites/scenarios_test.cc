@@ -95,7 +95,7 @@ TEST(SitesScenario, TheSilenceTimeoutGrowsUntilACatchUpFinishes) {
 
 TEST(SitesScenario, CallersAreLimitedInNumberAndTime) {
   play_linked({.faults = Faults::network}, [](Scenario& s) {
-    std::vector<std::string> greetings{"garbage", encode_message(Greeting{3, 4, "a", 2})};
+    std::vector<std::string> greetings{"garbage", encode_message(Greeting{4, 5, "a", 2})};
     for (WriterId writer = 0; writer < 20; ++writer)
       greetings.push_back(encode_message(Greeting{1, 2, "a", 2, 0, {1, writer}}));
     s.paths[b][a] = Path::blocked;
@@ -104,7 +104,7 @@ TEST(SitesScenario, CallersAreLimitedInNumberAndTime) {
     const auto is_open = [&](ConnectionId id) { return s.connections.at(id).callee != nullptr; };
     s.turn();
     s.expect(s.connections.at(calls[0]).wire.contains("malformed") &&
-             s.connections.at(calls[1]).wire.contains("versions 3 to 4"));
+             s.connections.at(calls[1]).wire.contains("versions 4 to 5"));
     s.expect(std::ranges::count_if(calls, is_open) == Pairing::kMaxCallers && s.both_are(PeerState::linked));
     s.pass(kSilenceTimeout);
     s.expect(std::ranges::none_of(calls, is_open));
@@ -398,7 +398,7 @@ TEST(SitesScenario, TypesOfALaterReleaseAreStoredAndRelayed) {
   play_linked({.sites = 3}, [](Scenario& s) {
     s.pass(Seconds(2));
     Report report = s.state(b).report_of("a");
-    s.expect(report.types == (kSupportedTypes | kReportsVersion2));
+    s.expect(report.types == (kSupportedTypes | kReportsVersion2 | kReportsFlushes));
     report.types |= 1 << 20;
     const Round round = s.state(b).round;
     s.at(a).send(s.connection_for_data(a, b).id, encode_message(Packet{round, round, 0, true, {{"a", report}}}));

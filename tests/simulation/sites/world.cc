@@ -191,7 +191,8 @@ bool World::is_clean(WallTime expired_before) {
          std::ranges::all_of(primaries(), [&](const Primary* primary) {
            const Dataset& data = primary->data;
            return data.store.metadata_bytes() == 0 && !data.store.has_expired_keys(expired_before) &&
-                  data.writes == primary_of(0)->data.writes && data.state.advanced_in == primary->machine->term();
+                  data.writes == primary_of(0)->data.writes && data.state.advanced_in == primary->machine->term() &&
+                  data.state.flushes.empty();
          });
 }
 
@@ -211,20 +212,22 @@ void World::join_diverged_sites() {
   }
 }
 
-// A dataset that the other sites have founded or continued without it may be beyond a site of 0.5.0.
+// A dataset that the other sites have founded or continued without it may be beyond a site of an earlier release.
 void World::upgrade_refused_sites() {
   for (int site = 0; site < settings.sites; ++site) {
     SiteOptions& options = sites[site].options;
-    const auto says_so = [](const PeerInfo& peer) { return peer.reason.contains("upgrade site"); };
-    if (options.protocol_version >= 2 || std::ranges::none_of(at(site).machine->peers(), says_so)) continue;
+    const auto says_so = [&](const PeerInfo& peer) { return peer.reason.contains("upgrade site " + options.name); };
+    if (options.protocol_version == kProtocolVersion || std::ranges::none_of(at(site).machine->peers(), says_so))
+      continue;
     // A third site can begin version 2 before it hears of a newcomer that is syncing from another.
     const auto has_its_report = [&](Primary* other) {
       return other->site != site && other->data.state.report_of(options.name).number > 0;
     };
     const bool is_member =
         at(site).data.state.exists() && (settings.sites == 2 || std::ranges::any_of(primaries(), has_its_report));
-    if (settings.faults != Faults::disasters && is_member) fail("a member that runs 0.5.0 is refused");
-    options.protocol_version = options.merge_version = 2;
+    if (settings.faults != Faults::disasters && is_member) fail("a member that runs an earlier release is refused");
+    options.protocol_version = kProtocolVersion;
+    options.merge_version = 2;
     at(site).machine->configure(options);
   }
 }

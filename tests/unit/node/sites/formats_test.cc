@@ -28,7 +28,7 @@ void write_every_type(TestSite& site) {
 std::string packet_of(const TestSite& site, std::string_view keys) {
   const SiteState& state = site.state;
   return encode_message(Packet{state.round, state.highest_round, state.clock.latest(), true, state.reports, keys, 0,
-                               false, false, state.term_ends, Routing{true, 0, 0, {{3, 4}}}});
+                               false, false, state.term_ends, Routing{true, 0, 0, {{3, 4}}}, state.flushes});
 }
 
 class SiteFormats : public ::testing::Test {
@@ -39,6 +39,7 @@ class SiteFormats : public ::testing::Test {
     source.state.advanced_in = {13, 14};
     source.state.unshared = true;
     source.state.received = {{19, 0, 20}};
+    source.state.flushes = {{1, {0, TestSite::kFirstRound, true}}};
     source.state.term_ends.add({15, 16, 17, 18, true, false});
     source.record.state_replaced();
     write_every_type(source);
