@@ -32,6 +32,8 @@ constexpr std::string_view kMasterDown =
     "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
 constexpr std::string_view kReadOnly = "READONLY You can't write against a read only replica.";
 constexpr std::string_view kOutOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";
+constexpr std::string_view kQueueFull =
+    "ERR This transaction is larger than client-query-buffer-limit, so EXEC will discard it.";
 constexpr std::string_view kNoReplicas = "NOREPLICAS Not enough good replicas to write.";
 constexpr std::string_view kTooFewVoters =
     "NOREPLICAS Too few voters could confirm this write, so nothing was changed (strict-mode).";
@@ -149,7 +151,7 @@ std::optional<std::string> Admission::refusal(const Request& request) {
     const Redirections* cluster = node_.redirections();
     if (auto redirected = cluster == nullptr ? redirection(request) : cluster->refusal(request)) return redirected;
   }
-  const bool takes_memory = needs_memory(request, in_multi);
+  const bool takes_memory = (request.flags & command::kDenyOom) != 0;
   if (config.max_memory_bytes != 0 && (client || takes_memory)) node_.evictor().make_room();
   // Reading the status may disconnect the writers of an isolated primary, so a script that has begun to write skips it.
   const bool concerned = client || takes_memory || (request.flags & command::kWrite) != 0;
@@ -205,7 +207,12 @@ std::optional<std::string> Admission::refusal_by_row(const Request& request, boo
     if (auto refused = refusal_by_option(request)) return refused;
   }
   if (auto refused = server::refusal_before_login(node_.server(), request.session, spec)) return refused;
-  if (in_multi && spec.has(command::kNoMulti)) return "ERR Command not allowed inside a transaction";
+  if (!in_multi) return std::nullopt;
+  if (spec.has(command::kNoMulti)) return "ERR Command not allowed inside a transaction";
+  // maxmemory does not limit the queue, because a full node must accept the transactions that free its memory.
+  const size_t queued = ClientState::of(request.session).transaction.queued_bytes();
+  if (queued > node_.server().settings.max_query_bytes && !spec.has(command::kNeverQueued))
+    return std::string(kQueueFull);
   return std::nullopt;
 }
 
@@ -279,14 +286,6 @@ bool Admission::needs_data(const Request& request) const {
   if ((request.flags & command::kLoading) != 0) return false;
   const ClusterControl* cluster = node_.cluster();
   return cluster == nullptr || !cluster->joined() || !node_.is_replica() || request.command.spec->group != "cluster";
-}
-
-// Queued commands take memory too, whatever they do; the commands that end MULTI stay allowed.
-bool Admission::needs_memory(const Request& request, bool in_multi) {
-  if ((request.flags & command::kDenyOom) != 0) return true;
-  if (!in_multi || request.spec().has(command::kNeverQueued)) return false;
-  // Sentinels change a role in a transaction, so they could otherwise never demote a second primary that is full.
-  return !request.spec().has(command::kAdmin) || !is_sentinel(request.session);
 }
 
 bool Admission::paused(const Request& request) const {

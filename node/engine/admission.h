@@ -80,8 +80,6 @@ class Admission {
   std::optional<std::string> redirection(const Request& request) const;
   // Returns whether a load of the data set refuses this command of a client.
   bool needs_data(const Request& request) const;
-  // Returns whether this request is refused while memory is full.
-  static bool needs_memory(const Request& request, bool in_multi);
 
   Node& node_;
   std::vector<command::CommandInfo*> visible_commands_;  // used only while a type is hidden

@@ -191,7 +191,7 @@ def test_a_sentinel_can_demote_a_full_primary(space: Workspace) -> None:
     node, successor = space.node("node", CONF + "maxmemory 1\n"), space.node("successor", CONF)
     with node.client(client_name="sentinel-0123abcd-cmd") as sentinel:
         with pytest.raises(redis.ResponseError, match="maxmemory"):
-            sentinel.pipeline().get("key").execute()
+            sentinel.pipeline().set("key", 1).execute()
         sentinel.pipeline().slaveof("127.0.0.1", successor.port).config_rewrite().client_kill_filter(_type="normal").execute()
         assert sentinel.info("replication")["role"] == "slave"
 

@@ -90,14 +90,28 @@ TEST_F(Eviction, TheRefusalComesBeforeThatOfAFailedSave) {
   EXPECT_EQ(run("DEL a"), "-MISCONF no|");
 }
 
-TEST_F(Eviction, MultiQueuesNothingButTheWaysOut) {
+TEST_F(Eviction, AFullNodeRunsTransactionsThatTakeNoMemory) {
   fill(3);
-  limit(2, EvictionPolicy::noeviction);
-  EXPECT_EQ(run("MULTI"), "+OK|");
-  EXPECT_EQ(run("GET key0"), kOom) << "a queue takes memory";
+  run("RPUSH jobs a b");
+  limit(1, EvictionPolicy::noeviction);
+  for (const char* line : {"MULTI", "DEL key0", "SET a 1"}) run(line);
   EXPECT_EQ(run("EXEC"), "-EXECABORT Transaction discarded because of previous errors.|");
-  EXPECT_EQ(run("MULTI"), "+OK|");
-  EXPECT_EQ(run("DISCARD"), "+OK|");
+  for (const char* line :
+       {"MULTI", "GET key0", "LPOP jobs", "EXPIRE key1 5", "DEL key0", "EVAL \"return redis.call('del', 'key2')\" 0"})
+    run(line);
+  EXPECT_EQ(run("EXEC"), "*5|$1|0|$1|a|:1|:1|:1|");
+}
+
+TEST_F(Eviction, TheQueueOfATransactionHasItsOwnLimit) {
+  fill(3);
+  server.settings.max_query_bytes = 1000;
+  run("MULTI");
+  EXPECT_EQ(run("DEL key0 " + std::string(1000, 'x')), "+QUEUED|");
+  EXPECT_TRUE(run("DEL key1").starts_with("-ERR This transaction is larger than client-query-buffer-limit"));
+  EXPECT_EQ(node.queued_commands(client), 1);
+  EXPECT_EQ(run("EXEC"), "-EXECABORT Transaction discarded because of previous errors.|");
+  for (const char* line : {"MULTI", "EXISTS key0 key1"}) run(line);
+  EXPECT_EQ(run("EXEC"), "*1|:2|");
 }
 
 TEST_F(Eviction, ExecIsJudgedByWhatWasQueued) {
