@@ -141,9 +141,24 @@ bool LinkedClient::may_reject(std::span<const std::string_view> args) {
   return spec.has(kRunsTransaction) || (!sets_state && spec.name != "shutdown");
 }
 
+// An FCALL has the same arguments after its function has been corrected, unlike a script.
+bool LinkedClient::calls_replaced_function(std::span<const std::string_view> args) const {
+  const auto is_replaced = [this](std::span<const std::string_view> words) {
+    const command::CommandInfo* command = node_.look_up(words);
+    return command != nullptr && command->spec->has(command::kRunsFunction) && links_.has_replaced_function(words[1]);
+  };
+  if (!in_transaction()) return is_replaced(args);
+  std::vector<std::string_view> words;
+  return std::ranges::any_of(transaction()->queued(), [&](const OwnedCommand& queued) {
+    queued.views(words);
+    return is_replaced(words);
+  });
+}
+
 inline bool LinkedClient::is_quarantined(std::span<const std::string_view> args) {
   return !request_.quick && !end().quarantined().empty() && !replaying() &&
-         std::ranges::count(end().quarantined(), fingerprinter_.of(args)) > 0;
+         std::ranges::count(end().quarantined(), fingerprinter_.of(args)) > 0 &&
+         (read_only() || !calls_replaced_function(args));
 }
 
 bool LinkedClient::waits_for_script(std::span<const std::string_view> args) {

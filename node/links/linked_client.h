@@ -85,6 +85,7 @@ class LinkedClient final : public server::Link {
   const Transaction* transaction() const;
   ReturningClients::Sees what_it_sees(std::span<const std::string_view> args) const;
   bool may_reject(std::span<const std::string_view> args);
+  bool calls_replaced_function(std::span<const std::string_view> args) const;
   bool is_quarantined(std::span<const std::string_view> args);
   bool waits_for_script(std::span<const std::string_view> args);
   Next before_read_only_request(std::span<const std::string_view> args);

@@ -15,6 +15,7 @@
 #include "node/engine/commit_gate.h"
 #include "node/engine/debug_switches.h"
 #include "node/engine/execution_unit.h"
+#include "node/engine/libraries.h"
 #include "node/engine/node.h"
 #include "node/links/linked_client.h"
 #include "node/replication/replication.h"
@@ -43,6 +44,16 @@ bool is_first_command(const Call& call) {
 }
 
 LinkedClient& client_of(server::Session& session) { return static_cast<LinkedClient&>(*session.link); }
+
+// Returns a hash of each function's library, by the function's name in lower case.
+std::unordered_map<std::string, size_t> function_hashes(Node& node) {
+  std::unordered_map<std::string, size_t> hashes;
+  for (const auto& [name, library] : node.libraries().set().libraries()) {
+    const size_t hash = std::hash<std::string>()(library->code);
+    for (const scripting::Function& function : library->functions) hashes[to_lower(function.name)] = hash;
+  }
+  return hashes;
+}
 
 }  // namespace
 
@@ -247,6 +258,7 @@ void ProxyLinks::drop_all() {
 void ProxyLinks::history_changed() {
   if (std::exchange(history_, stream_.id()) != stream_.id()) {
     announced_ = false;
+    inherited_functions_ = function_hashes(node_);
     events_.primary_changed();
     watches_.mirror().primary_changed(stream_.id2(), node_.commit_gate().waits_for(CommitGate::Requirement::voters));
     drop_all();
@@ -254,6 +266,11 @@ void ProxyLinks::history_changed() {
   receipts_.limit_to(stream_.offset(), age_clock());
   mode_.history_changed();
   if (in_use_) subscribers_.history_changed();
+}
+
+bool ProxyLinks::has_replaced_function(std::string_view name) const {
+  const auto inherited = inherited_functions_.find(to_lower(name));
+  return inherited != inherited_functions_.end() && function_hashes(node_)[inherited->first] != inherited->second;
 }
 
 void ProxyLinks::begin_use(bool loading) {

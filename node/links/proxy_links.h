@@ -95,6 +95,8 @@ class ProxyLinks final : public LinkControl {
   Subscribers& subscribers() { return subscribers_; }
   KeyspaceEvents& events() { return events_; }
   LinkWatches& watches() { return watches_; }
+  // Returns whether the function's library has been changed or deleted since this node got its replication ID.
+  bool has_replaced_function(std::string_view name) const;
   void remove(link::LinkId link);
   void remember_ended(link::LinkId link);
 
@@ -126,6 +128,7 @@ class ProxyLinks final : public LinkControl {
   bool announced_ = false;  // the replicas have been told of links under this ID
   RunId settled_history_;   // the last replication ID under which is_settled() was true
   uint64_t last_client_id_ = 0;
+  std::unordered_map<std::string, size_t> inherited_functions_;  // the hashes of their code when `history_` began
 
   ReturningClients returning_;
   std::optional<uint64_t> announced_subscribers_;  // empty if a replica may not know the count

@@ -129,7 +129,7 @@ std::vector<std::vector<std::string>> commands_of(const Request& request) {
     case Request::Kind::ask_member:
       return {{"SENTINEL", "MEMBER", request.text, request.target.host, fmt::format("{}", request.target.port)}};
     case Request::Kind::script_kill:
-      return {{renamed(request, "SCRIPT"), "KILL"}};
+      return {{renamed(request, "SCRIPT"), "KILL"}, {renamed(request, "FUNCTION"), "KILL"}};
     case Request::Kind::change_role:
       return change_role_commands(request);
     case Request::Kind::role:

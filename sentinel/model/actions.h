@@ -114,7 +114,7 @@ struct Request {
     // an IS-MASTER-DOWN-BY-ADDR of the candidate in epoch 0, in which nobody votes.
     ask_configuration,
     ask_member,   // SENTINEL MEMBER text target: the report of a sentinel of a joined group. `target` is our address.
-    script_kill,  // SCRIPT KILL: the node answers -BUSY
+    script_kill,  // SCRIPT KILL and FUNCTION KILL, for a node that replies -BUSY
     // MULTI, SLAVEOF target (or NO ONE), CONFIG REWRITE, CLIENT KILL normal, pubsub, EXEC; then ROLE. In strict mode SLAVEOF
     // has its epoch.
     change_role,

@@ -219,6 +219,15 @@ def test_a_script_is_killed_only_near_the_timeout(space: Workspace) -> None:
     assert_undisturbed(group.sentinels, group.primary, mark)
 
 
+@pytest.mark.timing
+def test_endless_functions_are_killed_one_after_the_other(space: Workspace) -> None:
+    group = start_group(space, "busy-reply-threshold 100\n", "sentinel busy-timeout myprimary 2000\n", down_after_ms=2000)
+    with PlainClient(group.primary.port) as client:
+        assert client("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('spin', function() while true do end end)") == "lib"
+        client.send("FCALL spin 0", "FCALL spin 0")
+        assert "killed" in client.read() and "killed" in client.read()
+
+
 @pytest.mark.parametrize("conf", ["busy-reply-threshold 100\n", long(NO_BUSY_REPLIES)], ids=["replying", "silent"])
 @pytest.mark.timing
 def test_a_write_that_outlasts_the_timeout_is_not_acknowledged(space: Workspace, conf: str) -> None:

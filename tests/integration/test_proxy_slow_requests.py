@@ -87,6 +87,32 @@ def test_retries_on_other_connections_are_rejected(space: Workspace, site: Site,
         assert [retry("MULTI"), retry("INCR n"), retry("EXEC"), retry("EVAL", "return 1", 0)] == ["OK", "QUEUED", [count], 1]
 
 
+@pytest.mark.parametrize("requests", [["FCALL work 0"], ["MULTI", "FCALL work 0", "EXEC"]], ids=["alone", "transaction"])
+def test_a_function_is_accepted_again_once_it_has_been_replaced(space: Workspace, site: Site, requests: list) -> None:
+    def load(client: PlainClient, name: str, body: str) -> None:
+        assert client("FUNCTION", "LOAD", "REPLACE", f"#!lua name={name}\nredis.register_function('{name}', function() {body} end)") == name
+
+    def call(client: PlainClient) -> str:
+        return str([client(request) for request in requests][-1])
+
+    site.sentinel.fields = ["busy-timeout", 0]
+    site.proxy = start_proxy(space, site.sentinel, name="impatient")
+    poll(lambda: site.primary.info("clients")["proxy_watchers"] == 2, 30, "both proxies are watching")
+    first = site.client()
+    load(first, "work", ENDLESS[1])
+    site.wait_replicated()
+    first.send(*requests)
+    site.proxy.wait_log(NAMED)
+    first.close()
+    site.fail_over()
+    retry = site.client()
+    load(retry, "work", ENDLESS[1])  # Applications load their libraries whenever they connect.
+    load(retry, "other", "return 1")
+    assert QUARANTINED in call(retry)
+    load(retry, "work", "return 'corrected'")
+    assert "corrected" in call(retry)
+
+
 def test_a_slow_request_that_ended_before_the_guilty_one_is_sent_again(space: Workspace, site: Site) -> None:
     site.sentinel.fields = ["busy-timeout", 600_000]
     site.proxy = start_proxy(space, site.sentinel, "proxy-hold-time 120000\n", name="patient")

@@ -4,6 +4,7 @@
 #include "node/cluster/slots/slot.h"
 #include "node/commands/support/arguments.h"
 #include "node/engine/atomic_unit.h"
+#include "node/engine/client_state.h"
 #include "node/engine/evictor.h"
 #include "node/engine/running_script.h"
 
@@ -72,7 +73,9 @@ void end_program(Call& call, ProgramKind kind) {
         "UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the "
         "script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.");
   }
-  if (running->is_function() != (kind == ProgramKind::function)) return call.reply.error(running->busy_error());
+  // Redis's sentinels send only SCRIPT KILL, and the ACL user of ours need not have another permission.
+  if (running->is_function() != (kind == ProgramKind::function) && !is_sentinel(call.session))
+    return call.reply.error(running->busy_error());
   running->kill();
   call.reply.ok();
 }

@@ -256,12 +256,11 @@ void NodeObserver::on_ping(Step& step, MonitoredPrimary& p, Node& node, const Pe
     want_info(step, node);
     step.touch(p);
   }
-  // A node that runs a script for too long counts as down, like a dead one. Before that, its script is killed, while
-  // there is time for one more PING: to fail over from a living primary loses writes.
+  // A failover from a running primary can lose writes, so a script or function is killed just before its node would count
+  // as down. Every such reply causes a kill, because the next script may have begun without a PONG in between.
   const Instant silent_since = unexcused_since(p, node).value_or(step.now);
   const bool almost_down = step.now >= silent_since + p.settings.down_after - 2 * p.ping_period(step.timings);
-  if (reply.is_error() && reply.text.starts_with("BUSY") && almost_down && !node.script_kill_sent &&
-      may_command(node)) {
+  if (reply.is_error() && reply.text.starts_with("BUSY") && almost_down && may_command(node)) {
     const Request kill{.kind = Request::Kind::script_kill, .renames = p.settings.renames};
     connections_.send(step, node.command, kill, p.id);
     node.script_kill_sent = true;

@@ -218,6 +218,16 @@ TEST(Detection, ALongScriptIsKilledBeforeItsNodeCountsAsDown) {
   EXPECT_EQ(primary.count(Request::Kind::script_kill), 1u);
 }
 
+TEST(Detection, ScriptsAndFunctionsAreKilledForAsLongAsTheNodeRepliesBusy) {
+  UsualHarness harness;
+  FakeServer& replica = harness.server(kReplica1);
+  replica.ping =
+      Reply::error("BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.");
+  ASSERT_TRUE(harness.run_until([&] { return replica.count(Request::Kind::script_kill) > 5; }, 5s));
+  EXPECT_EQ(commands_of(*replica.last(Request::Kind::script_kill)),
+            (std::vector<std::vector<std::string>>{{"SCRIPT", "KILL"}, {"FUNCTION", "KILL"}}));
+}
+
 TEST(Detection, TheFirstGoodReplyEndsIt) {
   UsualHarness harness;
   for (const Endpoint& peer : {kPeer1, kPeer2}) harness.server(peer).answer = nullptr;  // they do not agree

@@ -307,7 +307,7 @@ class Harness {
         replies = {target.refuses_hellos ? denied : Reply::number(1)};
         break;
       case Request::Kind::script_kill:
-        replies = {Reply::status("OK")};
+        replies = {Reply::status("OK"), Reply::error("BUSY")};
         break;
       case Request::Kind::ask_master_down:
         replies = {target.answer ? target.answer(send.request)
