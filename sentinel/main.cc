@@ -417,7 +417,11 @@ int check_config(Configuration& configuration, const std::string& config_file, F
   const SystemClock clock;
   boost::asio::io_context io(net::kOneThread);
   ConfigFileStore store(fs, config_file);
-  SentinelServer server(io, clock, fs, store, server_options(configuration, config_file, clock, nullptr));
+  // The server checks only users, passwords and renamed commands. It gets no groups, because their lines may have failed.
+  SentinelServer::Options without_groups = server_options(configuration, config_file, clock, nullptr);
+  without_groups.state = {};
+  without_groups.join.reset();
+  SentinelServer server(io, clock, fs, store, std::move(without_groups));
   std::ranges::for_each(server.prepare(), add);
   config::add_later(report, std::move(found), configuration.sources, configuration.registry, fs);
   explain_proxy_directives(report);

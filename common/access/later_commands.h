@@ -9,7 +9,7 @@
 namespace holdfast::access {
 
 inline constexpr std::array kLaterCategories =
-    std::to_array<std::string_view>({"array", "cms", "cuckoo", "search", "tdigest", "timeseries", "topk"});
+    std::to_array<std::string_view>({"array", "cms", "cuckoo", "pathhash", "search", "tdigest", "timeseries", "topk"});
 
 inline constexpr std::array kLaterCommands = std::to_array<std::string_view>({
     // Redis 7.2 and 7.4

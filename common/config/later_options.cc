@@ -45,6 +45,10 @@ const Later kLater[] = {
       "repl-rdb-channel",
       "replica-full-sync-buffer-limit",
       "vset-force-single-threaded-execution"}},
+    {"Redis 8.10",
+     {"backup-sealed-ttl", "backupdirname", "hash-rdb-load-max-template-entries", "hash-rdb-load-min-template-entries",
+      "hash-rdb-load-template-disassembly-threshold", "repl-compression-max-latency"}},
+    {"Redis 8.12", {"bitmap-default-roaring", "io-threads-client-types", "stream-stats", "tls-groups"}},
     {"Valkey 8",
      {"cluster-manual-failover-timeout", "debug-context", "dual-channel-replication-enabled", "enable-debug-assert",
       "events-per-io-thread", "extended-redis-compatibility", "import-mode", "lua-enable-insecure-api",
@@ -55,6 +59,10 @@ const Later kLater[] = {
      {"active-defrag-cycle-us", "cluster-bus-port-protected-mode", "forkless-policy", "cluster-config-save-behavior",
       "cluster-message-gossip-perc", "cluster-slot-migration-log-max-len", "hash-seed", "io-threads-always-active",
       "mptcp", "repl-mptcp", "slot-migration-max-failover-repl-bytes", "tls-auto-reload-interval"}},
+    {"Valkey 9.2",
+     {"cluster-replica-priority", "forkless-infrastructure-enabled", "hotkeys-sampling-percentage", "hotkeys-top-k",
+      "hotkeys-window-seconds", "maxclients-reserved", "maxmemory-scripts", "priority-preemptive-poll-interval-us",
+      "priority-subnets", "repl-throttling-enabled", "tls-alt-cert-file", "tls-alt-key-file", "tls-alt-key-file-pass"}},
 };
 
 // An option that restricts access or makes a promise, unless it has the value `off`. Naming it among the options without
@@ -74,9 +82,32 @@ constexpr Promise kPromises[] = {
     {"hide-user-data-from-log", "no", kMutable,
      "Holdfast does not support this, so errors in the server log can name keys"},
     {"import-mode", "no", kSafeguard, "Holdfast does not support this, so keys still expire and are evicted"},
+    {"tls-alt-key-file-pass", "", kSensitive, "Holdfast does not support a second certificate"},
+    {"tls-groups", "", kSafeguard, "Holdfast does not support this, and offers OpenSSL's default key exchanges"},
     {"unixsocketgroup", "", kSafeguard,
      "Holdfast does not support this, so the unix socket keeps the group that it is created with"},
 };
+
+// Without one of these options, the server would load other data or admit other peers than its file says. Any value is
+// therefore an error.
+constexpr std::pair<const char*, const char*> kRefused[] = {
+    {"preload-file", "Load the file with DATASET RESTORE or copy it into dir"},
+    {"role", "Add the role's rules to its users"},
+    {"tls-expected-peer-name", "Set tls-verify-names and tls-peer-names instead"},
+};
+
+void add_refused_option(Registry& registry, const char* name, const char* remedy) {
+  static std::monostate nothing;
+  const auto parse = [remedy](std::monostate&, const Words& words, size_t) -> Result<> {
+    if (std::ranges::all_of(words, &std::string::empty)) return {};
+    return fail("Holdfast does not support this option, and cannot safely ignore it. {}, and delete this line", remedy);
+  };
+  registry.custom<std::monostate>(name, nothing,
+                                  {.parse = parse,
+                                   .get = [](const std::monostate&) { return std::string(); },
+                                   .lines = [](const std::monostate&) { return std::vector<Option::Line>(); }},
+                                  kNoCommand | kPreserve | kHidden | kRaw, "An option of a later version.");
+}
 
 void add_later_option(Registry& registry, std::string_view name, std::string_view version) {
   const Promise* promise = std::ranges::find(kPromises, name, &Promise::option);
@@ -106,6 +137,7 @@ void add_later_rows(Registry& registry) {
   for (const auto& [version, options] : kLater) {
     for (const char* option : options) add_later_option(registry, option, version);
   }
+  for (const auto& [name, remedy] : kRefused) add_refused_option(registry, name, remedy);
   add_cluster_databases(registry);
 }
 

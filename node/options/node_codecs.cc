@@ -27,9 +27,9 @@ constexpr NotifyName kNotifyNames[] = {
     {'n', kNotifyNew},     {'K', kNotifyKeyspace}, {'E', kNotifyKeyevent}, {'m', kNotifyKeyMiss},
 };
 
-// Classes of Redis 8 that are accepted and dropped, so that CONFIG GET shows only what is published. Events of arrays
-// cannot occur here. The others are those for overwritten keys, changed types and the fields of hashes.
-constexpr char kArrayEvents = 'a';
+// Classes of later versions that are accepted and dropped, so that CONFIG GET shows only what is published. Holdfast has no
+// arrays, roaring bitmaps or path hashes. The other classes are for overwritten keys, changed types and the fields of hashes.
+constexpr std::string_view kEventsOfMissingTypes = "abp";
 constexpr std::string_view kUnpublishedEvents = "ocSTIV";
 
 std::string show_notify(const uint32_t& value) {
@@ -195,7 +195,7 @@ Codec<uint32_t> notify_codec() {
                 bits |= kNotifyAll;
               } else if (found != std::end(kNotifyNames)) {
                 bits |= found->bits;
-              } else if (c != kArrayEvents && !kUnpublishedEvents.contains(c)) {
+              } else if (!kEventsOfMissingTypes.contains(c) && !kUnpublishedEvents.contains(c)) {
                 return fail("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
               }
             }

@@ -128,6 +128,11 @@ const std::map<std::string, GlobalRow, std::less<>>& global_rows() {
           return set_yes_no(state.globals.announce_hostnames, words[1],
                             "Please specify yes or no for the announce-hostnames option.");
         }}},
+      {"tls-verify-hostnames",  // Redis 8.12
+       {1,
+        [](PersistentState&, const LineWords& words) {
+          return iequals(words[1], "no") ? Problem() : "Replace this line with 'tls-verify-names yes'.";
+        }}},
       {"sentinel-user",
        {1,
         [](PersistentState& state, const LineWords& words) -> Problem {

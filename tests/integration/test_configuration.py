@@ -192,6 +192,15 @@ def test_check_config_finds_what_a_start_would_find(space, line, reason):
 
 
 @pytest.mark.ours
+@pytest.mark.parametrize("line", ["down-after-milliseconds group 5s", "parallel-syncs other 1", "tls-verify-hostnames yes", "unknown"])
+def test_check_config_names_every_mistake_of_a_joined_sentinel(space, line):
+    conf = space.folder / "sentinel.conf"
+    conf.write_text(f"group-name group\ngroup-members 127.0.0.1\nstate-dir .\nsentinel {line}\nuser app on +@al\n")
+    code, said = check_config(space, "sentinel", conf)
+    assert code == 1 and "sentinel.conf:4: error" in said and "sentinel.conf:5: error" in said, said
+
+
+@pytest.mark.ours
 @pytest.mark.parametrize("line, doubt", [
     ("requirepass secret", "without masterauth"),
     ("cluster-preferred-endpoint-type hostname", "without cluster-announce-hostname"),

@@ -128,7 +128,7 @@ int run_archiver(const config::CommandLine& line, const std::string& working_dir
     found.errors.push_back(config::error_of(mistake, *sources, registry, fs));
   }
   found.add(tls::check(options, *sources, registry, fs));
-  if (checks && !options.to.empty()) {
+  if (checks && report.ok() && found.ok()) {
     if (auto uploaded = try_upload(options, fs); !uploaded) {
       found.errors.push_back(config::error_of({{"archive-to"}, uploaded.error().text}, *sources, registry, fs));
     }

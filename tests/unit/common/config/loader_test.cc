@@ -83,6 +83,23 @@ TEST_F(LoaderTest, StatesTheConsequenceOfASafeguardThatDoesNotHold) {
   EXPECT_EQ(start_warnings(load_text("import-mode no\n")).size(), 1u);
 }
 
+TEST_F(LoaderTest, AcceptsTheNewestOptionsUnlessSafetyDependsOnThem) {
+  const LoadReport report = load_text(
+      "backupdirname \"backupdir\"\nhash-rdb-load-min-template-entries 0\nrepl-throttling-enabled no\n"
+      "priority-subnets \"\"\ntls-expected-peer-name \"\"\ntls-alt-key-file-pass hunter2\n");
+  ASSERT_TRUE(report.ok());
+  EXPECT_TRUE(start_warnings(report).front().contains("backupdirname"));
+  EXPECT_FALSE(check_report(report, "n.conf").contains("hunter2"));
+  for (const char* line :
+       {"preload-file rdb:/backup.rdb", "tls-expected-peer-name db.example", "role reader ~* +@read"})
+    EXPECT_TRUE(mistake(line).contains("cannot safely ignore it")) << line;
+}
+
+TEST_F(LoaderTest, SaysThatAnUnknownOptionMayBeDeletedUnlessItLooksMisspelt) {
+  EXPECT_TRUE(mistake("option-of-the-future 1").ends_with("delete the line"));
+  EXPECT_FALSE(mistake("requirepas secret").contains("delete"));
+}
+
 TEST_F(LoaderTest, ShowsALineWithAWrongSignUnlessItHoldsASecret) {
   const LoadReport report = load_text("port=6379\nrequirepass=secret\nmasterauth: secret\n");
   ASSERT_EQ(report.errors.size(), 3u);
@@ -104,7 +121,7 @@ TEST_F(LoaderTest, WarnsOfPlaceholdersThatNobodyReplaced) {
 }
 
 TEST_F(LoaderTest, EachMistakeHasRedisReasonAndLine) {
-  EXPECT_EQ(mistake("port 1\nfoo bar"), "2: Bad directive or wrong number of arguments");
+  EXPECT_TRUE(mistake("port 1\nfoo bar").starts_with("2: Bad directive or wrong number of arguments"));
   EXPECT_EQ(mistake("\n\nport"), "3: wrong number of arguments");
   EXPECT_EQ(mistake("port 1 2"), "1: wrong number of arguments");
   EXPECT_EQ(mistake("port 1 # why"), "1: wrong number of arguments; a comment needs a line of its own");
@@ -139,27 +156,29 @@ TEST_F(LoaderTest, EachMistakeHasRedisReasonAndLine) {
 }
 
 TEST_F(LoaderTest, CollectsAllMistakesInOrder) {
-  const auto report = load_text("zz 1\nport x\nmaxclient 5\nhz y\n");
+  const auto report = load_text("porrt 1\nport x\nmaxclient 5\nhz y\n");
   ASSERT_EQ(report.errors.size(), 4u);
   for (int i = 0; i < 4; ++i) EXPECT_EQ(report.errors[i].line, i + 1);
   EXPECT_EQ(report.errors[2].suggestion, "maxclients");
-  EXPECT_EQ(check_report(report, "/etc/n.conf"),
-            "/etc/n.conf:1: error: Bad directive or wrong number of arguments ('zz (value not shown)')" +
-                (report.errors[0].suggestion ? fmt::format("; did you mean '{}'?", *report.errors[0].suggestion) : "") +
-                "\n/etc/n.conf:2: error: argument couldn't be parsed into an integer ('port x')\n"
-                "/etc/n.conf:3: error: Bad directive or wrong number of arguments ('maxclient (value not shown)'); did "
-                "you mean "
-                "'maxclients'?\n"
-                "/etc/n.conf:4: error: argument couldn't be parsed into an integer ('hz y')\n"
-                "The configuration has 4 errors.\n");
+  EXPECT_EQ(
+      check_report(report, "/etc/n.conf"),
+      "/etc/n.conf:1: error: Bad directive or wrong number of arguments ('porrt (value not shown)'); did you mean 'port'?"
+      "\n/etc/n.conf:2: error: argument couldn't be parsed into an integer ('port x')\n"
+      "/etc/n.conf:3: error: Bad directive or wrong number of arguments ('maxclient (value not shown)'); did "
+      "you mean "
+      "'maxclients'?\n"
+      "/etc/n.conf:4: error: argument couldn't be parsed into an integer ('hz y')\n"
+      "The configuration has 4 errors.\n");
 }
 
 TEST_F(LoaderTest, FatalBlockHasRedisShape) {
-  EXPECT_EQ(fatal_block(load_text("port 1\n  foo bar \n").errors.at(0)),
-            "\n*** FATAL CONFIG FILE ERROR (Redis 7.4.0) ***\n"
-            "Reading the configuration file, at line 2\n"
-            ">>> 'foo (value not shown)'\n"
-            "Bad directive or wrong number of arguments\n");
+  EXPECT_EQ(
+      fatal_block(load_text("port 1\n  foo bar \n").errors.at(0)),
+      "\n*** FATAL CONFIG FILE ERROR (Redis 7.4.0) ***\n"
+      "Reading the configuration file, at line 2\n"
+      ">>> 'foo (value not shown)'\n"
+      "Bad directive or wrong number of arguments; if this is an option of a newer Redis or Valkey that you do not "
+      "rely on, delete the line\n");
 }
 
 TEST_F(LoaderTest, SensitiveValuesAreNotShown) {

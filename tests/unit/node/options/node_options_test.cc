@@ -121,7 +121,7 @@ TEST_F(NodeOptionsTest, MistakesHaveRedisReasons) {
   EXPECT_EQ(mistake("cluster-announce-ip 'a b'"), "Not a valid IP address or host name");
   EXPECT_EQ(mistake("sentinel monitor m 127.0.0.1 1 1"), "sentinel directive while not in sentinel mode");
   EXPECT_EQ(mistake("min-replicas-to-write 2000000000000"), "argument must be between 0 and 2147483647 inclusive");
-  EXPECT_EQ(mistake("vm-enabled no"), "Bad directive or wrong number of arguments");
+  EXPECT_TRUE(mistake("vm-enabled no").starts_with("Bad directive or wrong number of arguments"));
   EXPECT_EQ(mistake("activedefrag maybe"), "argument must be 'yes' or 'no'");
 }
 

@@ -108,7 +108,7 @@ TEST_F(SentinelOptionsTest, MistakesAreReported) {
   const auto report = load("hz zz\nfoo bar\nsentinel\nport\n");
   ASSERT_EQ(report.errors.size(), 4u);
   EXPECT_EQ(report.errors[0].reason, "argument couldn't be parsed into an integer");
-  EXPECT_EQ(report.errors[1].reason, "Bad directive or wrong number of arguments");
+  EXPECT_TRUE(report.errors[1].reason.starts_with("Bad directive or wrong number of arguments"));
   EXPECT_EQ(report.errors[2].reason, "wrong number of arguments");
   EXPECT_EQ(report.errors[3].reason, "wrong number of arguments");
 }
