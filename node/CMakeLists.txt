@@ -75,8 +75,8 @@ holdfast_library(node/cluster DEPENDS node/cluster/slots node/cluster/wire node/
                  node/cluster/role)
 
 holdfast_unit(node_engine)
-holdfast_library(node/tracking DEPENDS common/base common/time common/command common/session common/server
-                 node/cluster/slots node/keyspace)
+holdfast_library(node/tracking DEPENDS common/base common/time common/access common/command common/session
+                 common/server node/cluster/slots node/keyspace)
 holdfast_library(node/metrics DEPENDS common/base common/time common/config common/metrics common/http node/cluster/core
                  node/replication)
 holdfast_library(node/page DEPENDS common/metrics common/http common/page common/quorum node/replication node/metrics)

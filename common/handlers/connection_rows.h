@@ -60,7 +60,7 @@ inline constexpr std::array<CommandRow<C>, 20> client = {{
      adapted<C, client_no_evict_command>},
     {connection("no-touch", 3, command::kNoScript | kCalm, "7.2.0"), adapted<C, client_no_touch_command>},
     {connection("pause", -3, command::kAdmin | command::kNoScript | kCalm, "2.9.50"), adapted<C, client_pause_command>},
-    {connection("reply", 3, command::kNoScript | kCalm, "3.2.0"), adapted<C, client_reply_command>},
+    {connection("reply", 3, command::kNoScript | command::kNoMulti | kCalm, "3.2.0"), adapted<C, client_reply_command>},
     {connection("setinfo", 4, command::kNoScript | kCalm, "7.2.0"), adapted<C, client_setinfo_command>},
     {connection("setname", 3, command::kNoScript | kCalm, "2.6.9"), adapted<C, client_setname_command>},
     {connection("tracking", -3, command::kNoScript | kCalm, "6.0.0"), adapted<C, client_tracking_command>},

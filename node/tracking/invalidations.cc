@@ -5,6 +5,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "common/access/users.h"
 #include "common/session/broadcast.h"
 #include "common/session/client_tracking.h"
 
@@ -42,6 +43,22 @@ void send_own(server::Session& client, std::string_view word, uint64_t id) {
   client.reply().integer(static_cast<int64_t>(id));
   client.message_came(begin);
   client.output_ready();
+}
+
+// Returns the keys that the user's key patterns let it read, whichever commands and databases it may use for that.
+Broadcasts::Keys readable_keys(const access::Catalog& catalog, const access::User* user, Broadcasts::Keys keys) {
+  if (user == nullptr || user->unrestricted()) return keys;
+  std::vector<access::Selector> selectors = user->selectors();
+  for (access::Selector& selector : selectors) {
+    for (const char* rule : {"+@all", "alldbs"}) (void)selector.apply(rule);
+  }
+  std::erase_if(keys, [&, get = catalog.find("get")](std::string_view key) {
+    const std::string_view request[] = {"get", key};
+    return std::ranges::none_of(selectors, [&](const access::Selector& selector) {
+      return selector.check(*get, request, 0).denial == access::Denial::none;
+    });
+  });
+  return keys;
 }
 
 }  // namespace
@@ -295,11 +312,23 @@ void Invalidations::end_turn() {
   if (any()) tell();
   unsent_bytes_ = 0;
   if (!broadcasts_.any_changed()) return;
-  broadcasts_.tell([this](const Clients& clients, const Clients& heirs, const Keys& keys) {
+  const auto send = [this](const Clients& to, const Keys& keys) {
     size_t bytes = 0;
     for (const std::string_view key : keys) bytes += key.size() + 16;
-    server::broadcast(receivers(clients, heirs), bytes, server_->output_memory,
-                      [&](resp::Writer& writer) { write_message(writer, keys); });
+    server::broadcast(to, bytes, server_->output_memory, [&](resp::Writer& writer) { write_message(writer, keys); });
+  };
+  broadcasts_.tell([&](const Clients& all_clients, const Clients& all_heirs, const Keys& keys) {
+    std::unordered_map<const access::User*, std::pair<Clients, Clients>> by_user;
+    for (server::Session* client : all_clients) by_user[client->user.get()].first.push_back(client);
+    for (server::Session* heir : all_heirs) by_user[heir->user.get()].second.push_back(heir);
+    for (const auto& [user, sessions] : by_user) {
+      const auto& [clients, heirs] = sessions;
+      const Keys readable = readable_keys(server_->users.catalog(), user, keys);
+      const bool has_all = readable.size() == keys.size();
+      if (has_all || !readable.empty()) send(receivers(clients, has_all ? heirs : Clients()), readable);
+      // An heir's cache may have the keys of another user, so it is told to forget everything.
+      if (!has_all) send(receivers({}, heirs), {});
+    }
   });
 }
 

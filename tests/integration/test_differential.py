@@ -10,7 +10,7 @@ import pytest
 
 from differential import Bare, Generator, Pair
 from differential_tracking import CHANNEL, Hearing, TrackingGenerator, TrackingPair
-from differential_types import TypeGenerator, a_change_only_there, comparable_types, excused
+from differential_types import TypeGenerator, a_change_only_there, changes_a_group, comparable_types, excused
 from harness import HOLDFAST, REDIS, SLOW
 
 pytestmark = pytest.mark.ours
@@ -126,6 +126,8 @@ def test_the_same_commands_count_as_changes(peers):
         assert changed[0] == changed[1], words
         if changed[0] or name in WRITE_ANYWAY:
             assert (touched[0], counted[0]) == (touched[1], counted[1]), words
+        elif changes_a_group(words):
+            assert touched[0] == counted[0] <= counted[1], words
         else:
             assert not touched[0] and counted[0] <= counted[1], words
     pair.close()
@@ -248,6 +250,8 @@ LATER = {"hexpire", "hpexpire", "hexpireat", "hpexpireat", "httl", "hpttl", "hex
          "settings", "settings|help", "settings|list", "settings|reset", "settings|restore"}
 # Later versions gave them options.
 LATER_ARITY = {"zrank", "zrevrank"}
+# Later versions refuse it in a transaction.
+LATER_FLAGS = {"client|reply"}
 
 
 @pytest.mark.quick
@@ -263,7 +267,7 @@ def test_command_rows_are_the_same(peers):
             wrong.append(f"{command}: Redis has no such command")
             continue
         for name, mine, reference in zip(names, row, theirs[command]):
-            excused_here = (name == "key specs" and command in NOTES) or (name == "arity" and command in LATER_ARITY)
+            excused_here = command in {"key specs": NOTES, "arity": LATER_ARITY, "flags": LATER_FLAGS}.get(name, ())
             if mine != reference and not excused_here:
                 wrong.append(f"{command} {name}: ours {mine}, theirs {reference}")
     assert not wrong, "\n".join(wrong)
@@ -387,6 +391,8 @@ def test_logs_are_the_same(space, kind):
     pair = Pair(ours.port, theirs.port, 2, comparable_types, excused)
     for _ in range(COMMANDS // 4):
         words = generator.command()
+        if str(words[0]).upper() == "XREADGROUP" and words[-1] != ">":
+            continue  # Redis does not log that pending entries were delivered again.
         # Redis creates the key of a BITFIELD whose writes all fail and does not say so in its log; we do.
         if not a_change_only_there(words) and (str(words[0]).upper() != "BITFIELD" or "FAIL" not in words):
             pair.call(*words)

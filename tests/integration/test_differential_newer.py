@@ -49,6 +49,10 @@ DIFFERENCES = [
     ([VALKEY], r"^HEXPIRETIME .*: reply: ours .*1'\).*theirs"),  # Redis rounds up.
     ([VALKEY], r"^XREAD .* \+.*: reply: ours \('[*%]', \["),  # Redis returns the last entry, whatever the last ID is.
     ([REDIS], r"^MSETEX .*: events: .*'expire "),
+    # Later versions of the peers have corrected these replies.
+    ([REDIS, VALKEY], r"^RESTORE \S+ 9223372036854775807 .*: reply: ours .*invalid expire time"),
+    ([REDIS], r"^SET .* IFD?(EQ|NE) .* [NX]X\b.*: reply: ours .*syntax error"),
+    ([REDIS], r"^X(DELEX|ACKDEL) .*ACKED.*: reply: .*ours .*b'-?1'.*theirs .*b'2'"),
     # As in Redis 7.0, SORT reads an empty string as 0.
     ([REDIS, VALKEY], r"^SORT.*: reply: .*theirs .*scores can't be converted"),
     # The expiry of a field is at most 2^46 - 1 milliseconds, as in Redis.

@@ -13,6 +13,7 @@ import redis
 
 from differential import Bare
 from harness import HOLDFAST, REDIS, Workspace, poll
+from proxies import PlainClient
 from script_generator import ScriptGenerator
 from script_uses import PAGES, USES
 
@@ -273,3 +274,21 @@ def test_evicted_scripts_are_counted_until_the_statistics_are_reset(space: Works
         assert client.info("stats")["evicted_scripts"] == 3
         client.config_resetstat()
         assert client.info("stats")["evicted_scripts"] == 0
+
+
+@pytest.mark.ours
+def test_a_script_cannot_forge_lines_of_the_server_log(space):
+    node = space.node("node")
+    node.cli("EVAL", r"redis.log(redis.LOG_WARNING, 'first\r\nsecond')", 0)
+    node.wait_log("first  second")
+
+
+@pytest.mark.ours
+def test_only_a_sentinel_ends_a_function_with_script_kill(space):
+    node = space.node("node", "busy-reply-threshold 1\n")
+    with PlainClient(node.port) as caller, PlainClient(node.port) as sentinel:
+        assert sentinel("CLIENT SETNAME sentinel-0123abcd-cmd") == "OK"
+        assert caller("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('spin', function() while true do end end)") == "lib"
+        caller.send("FCALL spin 0")
+        poll(lambda: node.cli("SCRIPT", "KILL").startswith("BUSY"), 30, "the function runs")
+        assert sentinel("SCRIPT KILL") == "OK" and "killed" in caller.read()

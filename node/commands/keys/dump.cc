@@ -129,6 +129,8 @@ void restore(Call& call) {
   const auto ttl = read_integer(call, call.args[2]);
   if (!ttl) return;
   if (*ttl < 0) return call.reply.error("ERR Invalid TTL value, must be >= 0");
+  if (!options.absolute && *ttl > INT64_MAX - call.now_ms())
+    return call.reply.error("ERR invalid expire time in 'restore' command");
   const auto check = call.node.debug().payload_checksums ? PayloadCheck::full : PayloadCheck::version_only;
   const auto& config = call.node.config();
   bool rare = false;
@@ -156,10 +158,7 @@ void restore(Call& call) {
     call.keys.set(call.db(), key, std::move(*value));
     rewrite_restore(call, std::nullopt, restored);
   } else {
-    // A sum that overflows wraps into the past, as in Redis.
-    const int64_t expires_ms =
-        options.absolute ? *ttl
-                         : static_cast<int64_t>(static_cast<uint64_t>(*ttl) + static_cast<uint64_t>(call.now_ms()));
+    const int64_t expires_ms = options.absolute ? *ttl : *ttl + call.now_ms();
     if (already_expired(call, expires_ms)) {
       if (call.cells != nullptr && options.replace) call.cells->clear(key);
       if (exists) {

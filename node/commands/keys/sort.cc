@@ -389,7 +389,7 @@ std::vector<int> sort_keys(std::span<const std::string_view> args) {
       ++i;
     } else if (iequals(args[i], "STORE") && i + 1 < args.size()) {
       found.resize(1);
-      found.push_back(static_cast<int>(i + 1));
+      found.push_back(static_cast<int>(++i));
     }
   }
   return found;

@@ -32,8 +32,7 @@ void reply_stream_entry(Call& call, const StreamObject& stream, StreamId id);
 // Replies up to `most` entries (0: all) as an array. Returns how many.
 size_t reply_stream_range(Call& call, StreamRange range, uint64_t most);
 
-// Where a command finds a group that it may change. As in Redis, such changes do not touch the key for WATCH, but they
-// count as changes. `stream` is null if it or the group does not exist.
+// Where a command finds a group that it may change. `stream` is null if it or the group does not exist.
 struct GroupPlace {
   Dict::Place place;
   const StreamObject* stream = nullptr;
@@ -47,13 +46,7 @@ void reply_no_group(Call& call, std::string_view key, std::string_view group, st
 // Changes the stream at `place`. change(StreamObject&) returns how many changes it counts as, and so does the call.
 template <class Change>
 size_t edit_groups(Call& call, const Dict::Place& place, Change&& change) {
-  size_t changes = 0;
-  call.keys.change_object<StreamObject>(call.db(), place, [&](StreamObject& stream) {
-    changes = change(stream);
-    return size_t{0};
-  });
-  call.keys.add_dirty(static_cast<int64_t>(changes));
-  return changes;
+  return call.keys.change_object<StreamObject>(call.db(), place, change).changes;
 }
 
 // Returns the milliseconds from `then_ms` to `now_ms`, or 0 if `then_ms` is in the future or the difference overflows.

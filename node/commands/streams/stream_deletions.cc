@@ -58,13 +58,24 @@ void reply_outcomes(Call& call, const std::vector<int8_t>& outcomes) {
   for (const int8_t outcome : outcomes) call.reply.integer(outcome);
 }
 
-// Deletes entries as `references` says, for a group that has acknowledged them. Notes the ones deleted.
-int8_t remove(Call& call, StreamObject& stream, StreamId id, References references, std::vector<StreamId>& deleted) {
-  if (references == References::acked && is_referenced(stream, id)) return kReferenced;
-  if (references == References::remove) remove_references(call, call.args[1], stream, id);
+struct Removed {
+  std::vector<StreamId> entries;
+  size_t references = 0;
+};
+
+// Deletes an entry as `references` says, and adds what it has removed to `removed`.
+int8_t remove(Call& call, StreamObject& stream, StreamId id, References references, Removed& removed) {
+  if (references == References::acked && is_referenced(stream, id)) return stream.contains(id) ? kReferenced : kMissing;
+  if (references == References::remove) removed.references += remove_references(call, call.args[1], stream, id);
   if (!stream.erase(id)) return kMissing;
-  deleted.push_back(id);
+  removed.entries.push_back(id);
   return kDeleted;
+}
+
+void finish_deletion(Call& call, const Removed& removed, const std::vector<int8_t>& outcomes) {
+  propagate_ids(call, {"XDEL", call.args[1]}, removed.entries);
+  reply_outcomes(call, outcomes);
+  if (!removed.entries.empty()) call.notify(kNotifyStream, "xdel", call.args[1]);
 }
 
 void xdelex(Call& call) {
@@ -77,14 +88,12 @@ void xdelex(Call& call) {
   if (!ids) return;
   call.no_propagation();
   std::vector<int8_t> outcomes;
-  std::vector<StreamId> deleted;
-  const Edited edited = edit_object<StreamObject>(call, call.args[1], IfAbsent::leave, [&](StreamObject& stream) {
-    for (const StreamId id : *ids) outcomes.push_back(remove(call, stream, id, request->references, deleted));
-    return deleted.size();
+  Removed removed;
+  edit_object<StreamObject>(call, call.args[1], IfAbsent::leave, [&](StreamObject& stream) {
+    for (const StreamId id : *ids) outcomes.push_back(remove(call, stream, id, request->references, removed));
+    return removed.entries.size() + removed.references;
   });
-  propagate_ids(call, {"XDEL", call.args[1]}, deleted);
-  reply_outcomes(call, outcomes);
-  notify_edit(call, edited, kNotifyStream, "xdel", call.args[1]);
+  finish_deletion(call, removed, outcomes);
 }
 
 void xackdel(Call& call) {
@@ -97,24 +106,22 @@ void xackdel(Call& call) {
   if (!ids) return;
   call.no_propagation();
   std::vector<int8_t> outcomes;
-  std::vector<StreamId> acknowledged, deleted;
-  const Edited edited = edit_object<StreamObject>(call, call.args[1], IfAbsent::leave, [&](StreamObject& stream) {
+  std::vector<StreamId> acknowledged;
+  Removed removed;
+  edit_object<StreamObject>(call, call.args[1], IfAbsent::leave, [&](StreamObject& stream) {
     for (const StreamId id : *ids) {
       if (!stream.edit_group(call.args[2])->acknowledge(id)) {
         outcomes.push_back(kMissing);
         continue;
       }
       acknowledged.push_back(id);
-      const int8_t outcome = remove(call, stream, id, request->references, deleted);
+      const int8_t outcome = remove(call, stream, id, request->references, removed);
       outcomes.push_back(outcome == kMissing ? int8_t{kDeleted} : outcome);  // somebody else has deleted it
     }
-    return deleted.size();
+    return removed.entries.size() + acknowledged.size();
   });
-  call.keys.add_dirty(static_cast<int64_t>(acknowledged.size()));
   propagate_ids(call, {"XACK", call.args[1], call.args[2]}, acknowledged);
-  propagate_ids(call, {"XDEL", call.args[1]}, deleted);
-  reply_outcomes(call, outcomes);
-  notify_edit(call, edited, kNotifyStream, "xdel", call.args[1]);
+  finish_deletion(call, removed, outcomes);
 }
 
 using namespace command;  // flags

@@ -3,7 +3,6 @@
 #include "common/handlers/connection_commands.h"
 #include "node/commands/streams/stream_arguments.h"
 #include "node/commands/support/arguments.h"
-#include "node/engine/blocking.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -139,8 +138,6 @@ void xgroup_destroy(Call& call) {
   edit_groups(call, found.place, [&](StreamObject& stream) { return stream.erase_group(call.args[3]) ? 1 : 0; });
   call.reply.integer(1);
   call.notify(kNotifyStream, "xgroup-destroy", call.args[2]);
-  // Clients that wait for the group get an error.
-  call.node.blocking().touched(call.db(), call.args[2]);
 }
 
 void xgroup_createconsumer(Call& call) {

@@ -14,7 +14,6 @@ constexpr std::string_view kInGroupRead = " in XREADGROUP with GROUP option";
 // The versions that changed how XREADGROUP answers.
 constexpr int kTellsWhyGroupsEnd = 0x070200;
 constexpr int kVainReadsCreateConsumers = 0x070200;
-constexpr int kRepeatsAreNoChange = 0x070400;
 
 struct ReadRequest {
   bool of_group = false;
@@ -177,18 +176,34 @@ class StreamsReply {
   size_t count_ = 0;
 };
 
-// Replies the consumer's pending entries behind `after`, and counts them as delivered once more.
-void reply_history(Call& call, const ReadRequest& request, const StreamObject& stream, StreamGroup& group,
-                   StreamConsumer& consumer, StreamId after) {
+// Claims the memory for delivering the entry whose reply begins at `entry_begin`, and returns whether there is enough. If
+// not, the consumer gets the earlier entries, as with COUNT, or an error if there are none.
+bool claim_delivery(Call& call, size_t bytes, size_t entry_begin, bool has_earlier) {
+  if (call.reply.claim(bytes) && !call.reply.refused()) return true;
+  if (has_earlier) call.reply.take_back(entry_begin);
+  return false;
+}
+
+// Replies with the consumer's pending entries after `after`, and counts them as delivered once more. Returns whether any was.
+bool reply_history(Call& call, const ReadRequest& request, std::string_view key, const StreamObject& stream,
+                   StreamGroup& group, StreamConsumer& consumer, StreamId after) {
+  const size_t entry_bytes = delivery_bytes(call, key, request.group, consumer.name);
   const size_t mark = call.reply.begin_deferred();
   size_t count = 0;
+  bool redelivered = false;
   const auto start = after.next();
   if (start) {
     group.for_each_owned(consumer, *start, [&](StreamId id, const PendingEntry& known) {
       StreamRange entry(stream, id, id);
       if (entry.next()) {
+        const size_t entry_begin = call.reply.buffer().size();
         reply_stream_entry(call, entry);
-        group.redeliver(id, call.now_ms(), known.deliveries + 1);
+        if (!claim_delivery(call, entry_bytes, entry_begin, count > 0)) return false;
+        const PendingEntry again{.delivered_ms = call.now_ms(),
+                                 .deliveries = std::min(known.deliveries + 1, PendingEntry::kMaxDeliveries)};
+        group.redeliver(id, again.delivered_ms, again.deliveries);
+        propagate_claim(call, key, request.group, group, consumer.name, id, again);
+        redelivered = true;
       } else {
         call.reply.array(2);
         reply_stream_id(call, id);
@@ -198,6 +213,7 @@ void reply_history(Call& call, const ReadRequest& request, const StreamObject& s
     });
   }
   call.reply.end_deferred_array(mark, count);
+  return redelivered;
 }
 
 // Returns what CLAIM takes: the entries that have been pending for long enough, the longest first.
@@ -251,11 +267,7 @@ void deliver(Call& call, const ReadRequest& request, std::string_view key, const
       call.reply.integer(0);
       call.reply.integer(0);
     }
-    // When memory runs short, the consumer gets the entries so far, as with COUNT. The others wait for its next read.
-    if (!call.reply.claim(entry_bytes) || call.reply.refused()) {
-      if (count > idle.size()) call.reply.take_back(entry_begin);
-      break;
-    }
+    if (!claim_delivery(call, entry_bytes, entry_begin, count > idle.size())) break;
     ++count;
     stream.advance(group, range.id());
     if (request.no_ack) continue;
@@ -326,13 +338,10 @@ bool read_group_stream(Call& call, const ReadRequest& request, size_t i, const P
     }
     consumer->seen_ms = call.now_ms();
     reply.begin(key);
-    if (position.new_entries) {
-      deliver(call, request, key, stream, *group, *consumer, idle);
-    } else {
-      reply_history(call, request, stream, *group, *consumer, position.after);
-    }
-    const bool counts = position.new_entries || call.node.config().answers_as < kRepeatsAreNoChange;
-    return size_t{counts} + size_t{fresh};
+    if (position.new_entries) deliver(call, request, key, stream, *group, *consumer, idle);
+    const bool delivered =
+        position.new_entries || reply_history(call, request, key, stream, *group, *consumer, position.after);
+    return size_t{delivered} + size_t{fresh};
   });
   return true;
 }

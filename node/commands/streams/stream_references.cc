@@ -19,10 +19,13 @@ StreamId read_by_all(const StreamObject& stream) {
 // Returns the IDs up to `end` that a rule removes, the oldest first, except those for which `stay` returns true.
 //
 // Redis propagates these trims as they were given, so a replica must choose the same entries: "~" matters only for its
-// LIMIT, and the first block that the rule could not remove as a whole is the last one to be visited.
+// LIMIT. Before 8.12, Redis also stops after the first block that the rule could not remove as a whole, even if referenced
+// entries leave the stream too long.
 template <class Stay>
-std::vector<StreamId> trimmed_ids(const StreamObject& stream, const StreamObject::Trim& rule, StreamId end,
-                                  Stay&& stay) {
+std::vector<StreamId> trimmed_ids(const Call& call, const StreamObject& stream, const StreamObject::Trim& rule,
+                                  StreamId end, Stay&& stay) {
+  constexpr int kTrimsPastReferences = 0x080c00;
+  const bool stops_early = call.origin != Origin::client && call.node.config().answers_as < kTrimsPastReferences;
   std::vector<StreamId> ids;
   const uint64_t most = rule.keep ? stream.size() - std::min<uint64_t>(stream.size(), *rule.keep) : UINT64_MAX;
   for (auto at = stream.nodes().first(); at && ids.size() < most; at.next()) {
@@ -34,7 +37,7 @@ std::vector<StreamId> trimmed_ids(const StreamObject& stream, const StreamObject
       if (entry.id > end || (!rule.keep && entry.id >= rule.min_id)) return ids;
       if (!stay(entry.id)) ids.push_back(entry.id);
     }
-    if (with_block > most) break;
+    if (stops_early && with_block > most) break;
   }
   return ids;
 }
@@ -68,25 +71,28 @@ bool is_referenced(const StreamObject& stream, StreamId id) {
   });
 }
 
-void remove_references(Call& call, std::string_view key, StreamObject& stream, StreamId id) {
+size_t remove_references(Call& call, std::string_view key, StreamObject& stream, StreamId id) {
+  size_t count = 0;
   for (const auto& [name, group] : stream.groups()) {
     if (!group->pending().find(id)) continue;
     stream.edit_group(name)->acknowledge(id);
     propagate_ids(call, {"XACK", key, name}, {id});
+    ++count;
   }
+  return count;
 }
 
 size_t trim_with_references(Call& call, std::string_view key, StreamObject& stream, const StreamObject::Trim& rule,
                             References references) {
   if (references == References::keep) return stream.trim(rule);
   if (references == References::remove) {
-    const std::vector<StreamId> ids = trimmed_ids(stream, rule, kLastStreamId, [](StreamId) { return false; });
+    const std::vector<StreamId> ids = trimmed_ids(call, stream, rule, kLastStreamId, [](StreamId) { return false; });
     for (const StreamId id : ids) remove_references(call, key, stream, id);
     return stream.trim({.keep = stream.size() - ids.size()});
   }
   // Behind what all have read everything stays: without that end, each XADD would go through the whole stream.
   const std::vector<StreamId> ids =
-      trimmed_ids(stream, rule, read_by_all(stream), [&](StreamId id) { return is_referenced(stream, id); });
+      trimmed_ids(call, stream, rule, read_by_all(stream), [&](StreamId id) { return is_referenced(stream, id); });
   trim_and_propagate(call, key, stream, ids);
   return ids.size();
 }

@@ -25,8 +25,8 @@ inline constexpr std::string_view kTrimmedMark = "00-00";
 
 // Returns whether a group has still to read or to acknowledge the entry.
 bool is_referenced(const StreamObject& stream, StreamId id);
-// Ends the entry's being pending in all groups, and propagates that as XACK.
-void remove_references(Call& call, std::string_view key, StreamObject& stream, StreamId id);
+// Removes the entry from the pending lists of all groups, and propagates that as XACK. Returns the number of those lists.
+size_t remove_references(Call& call, std::string_view key, StreamObject& stream, StreamId id);
 
 // Does what StreamObject::trim() does, with `references` to remove, or only to delete what is acked. Returns the number
 // of entries removed. After `acked` the caller has propagated all.

@@ -1,7 +1,6 @@
 // XNACK: gives pending entries back, for any consumer to take (XREADGROUP CLAIM, XAUTOCLAIM).
 #include "node/commands/streams/stream_arguments.h"
 #include "node/commands/support/arguments.h"
-#include "node/engine/blocking.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -92,7 +91,6 @@ void xnack(Call& call) {
     for (const StreamId id : request->ids) released += release(call, stream, *group, id, *request) ? 1 : 0;
     return released;
   });
-  if (released > 0) call.node.blocking().touched(call.db(), call.args[1]);
   call.reply.integer(static_cast<int64_t>(released));
 }
 

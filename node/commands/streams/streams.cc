@@ -234,7 +234,13 @@ void xsetid(Call& call) {
   }
   edit_groups(call, place, [&](StreamObject& changed) {
     changed.set_last_id(*id);
-    if (entries_added) changed.set_entries_added(static_cast<uint64_t>(*entries_added));
+    if (entries_added) {
+      changed.set_entries_added(static_cast<uint64_t>(*entries_added));
+      // A group that has read more would have a negative lag, and Redis 8.10 would refuse to load the stream.
+      for (const auto& [name, group] : changed.groups()) {
+        if (group->entries_read > *entries_added) changed.edit_group(name)->entries_read = *entries_added;
+      }
+    }
     if (max_deleted && !max_deleted->is_zero()) changed.set_max_deleted_id(*max_deleted);
     return 1;
   });

@@ -94,15 +94,15 @@ bool parse_options(const Call& call, size_t first, bool for_set, SetOptions& opt
     } else if (!for_set && iequals(word, "PERSIST") && !options.unit) {
       options.persist = true;
     } else if (const auto kind = condition_named(word); for_set && kind != ValueCondition::Kind::none) {
-      // Redis takes NX and XX behind a condition, not before it.
       const bool other = options.condition && options.condition.kind != kind;
-      if (options.nx || options.xx || other || i + 1 == args.size()) return false;
+      if (other || i + 1 == args.size()) return false;
       options.condition = {kind, args[++i]};
     } else {
       return false;
     }
   }
-  return true;
+  // Redis 8.8 accepts NX and XX after a condition, and propagates them.
+  return !options.condition || !(options.nx || options.xx) || call.origin != Origin::client;
 }
 
 // Returns whether the string at `key`, or its absence, meets the condition. Returns nothing after replying an error.
@@ -110,7 +110,6 @@ std::optional<bool> meets(Call& call, std::string_view key, const SetOptions& op
   const ValueCondition& condition = options.condition;
   if (!condition) return true;
   const Entry* entry = call.keys.find(call.db(), key);
-  if (entry != nullptr && options.nx) return false;  // NX fails first, whatever the key's type.
   if (!string_or_none(call, entry)) return std::nullopt;
   if (entry == nullptr) return condition.holds_without_value();
   Value::Scratch scratch;

@@ -1,5 +1,6 @@
 #include "node/scripting/library/redis_api.h"
 
+#include <algorithm>
 #include <cmath>
 #include <cstdio>
 
@@ -150,6 +151,7 @@ int RedisApi::log(Stack stack) {
     if (!text.empty()) text += ' ';
     text += stack.to_string(i);
   }
+  std::ranges::replace_if(text, [](char c) { return c == '\r' || c == '\n'; }, ' ');  // It must not forge log lines.
   commands_->log(static_cast<Commands::LogLevel>(level), text);
   return 0;
 }

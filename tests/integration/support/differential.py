@@ -218,7 +218,7 @@ class Generator:
     def make_payload(self):
         options = self.maybe("REPLACE", chance=0.6) + self.maybe("FOO", chance=0.02)
         options += self.maybe("IDLETIME", self.pick([0, 1000, -1, "x"]), chance=0.1) + self.maybe("FREQ", self.pick([0, 255, 256, "x"]), chance=0.1)
-        ttl = self.pick([[0], [0], [-1], ["x"], [2**63 - 1], [1, "ABSTTL"], [self.pick(MOMENTS) * 1000, "ABSTTL"]])
+        ttl = self.pick([[0], [0], [-1], ["x"], [-(2**63)], [1, "ABSTTL"], [self.pick(MOMENTS) * 1000, "ABSTTL"]])
         return self.pick([
             ["DUMP", self.key()], ["DUMP", self.key()], ["RESTORE", self.key(), ttl[0], self.pick(PAYLOADS)] + ttl[1:] + options,
             ["MIGRATE", "127.0.0.1", self.pick([1, "x"]), self.pick(KEYS + ["nokey"]), self.pick([0, "x"]), self.pick([100, "x"])]

@@ -5,7 +5,7 @@ that writes, and tracking that is switched on again. A client that ends its trac
 """
 
 from differential import Bare, Pair
-from differential_types import TypeGenerator, a_change_only_there, comparable_types, excused
+from differential_types import TypeGenerator, a_change_only_there, changes_a_group, comparable_types, excused
 
 CHANNEL = "__redis__:invalidate"
 SIGNALS = (b"invalidate", b"message", b"tracking-redir-broken")
@@ -94,6 +94,8 @@ class TrackingGenerator(TypeGenerator):
         """Behind a write in the same turn, a flush here saves the broadcast of that write. A BITFIELD whose writes all fail creates its key,
         of which Redis tells nobody. It tells of an APPEND of nothing, and of an LTRIM that removes nothing."""
         name = str(words[0]).upper()
+        if changes_a_group(words):
+            return True
         behind = bool(before) or client.queues()
         return name in ("FLUSHALL", "FLUSHDB") and behind or name == "BITFIELD" and "FAIL" in words or name == "LTRIM" or a_change_only_there(words)
 

@@ -409,6 +409,11 @@ def a_change_only_there(words):
     return str(words[0]).upper() == "APPEND" and words[-1] == ""
 
 
+def changes_a_group(words):
+    """Only here do these commands trigger WATCH and invalidate caches."""
+    return str(words[0]).upper() in ("XACK", "XAUTOCLAIM", "XCLAIM", "XGROUP", "XREADGROUP", "XSETID")
+
+
 def excused(words, theirs):
     """Redis takes an error of an earlier conversion for one of its own now and then: it does not reset errno."""
     return str(words[0]).upper() in ("SORT", "SORT_RO") and theirs == ("-", b"ERR One or more scores can't be converted into double")

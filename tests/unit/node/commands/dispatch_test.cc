@@ -48,6 +48,18 @@ TEST_F(Dispatch, UsersDoWhatTheyMayAlsoInTransactions) {
   EXPECT_EQ(run("GET a1"), "$1|x|");
 }
 
+TEST_F(Dispatch, ADestinationOfSortThatIsNamedLikeAnOptionIsStillChecked) {
+  run("ACL SETUSER few on nopass ~list ~BY +@all");
+  run("AUTH few x");
+  EXPECT_TRUE(run("SORT list STORE STORE BY nosort").starts_with("-NOPERM"));
+}
+
+TEST_F(Dispatch, ATransactionCannotLeaveOutSomeOfItsReplies) {
+  run("MULTI");
+  EXPECT_EQ(run("CLIENT REPLY SKIP"), "-ERR Command not allowed inside a transaction|");
+  EXPECT_TRUE(run("EXEC").starts_with("-EXECABORT"));
+}
+
 TEST_F(Dispatch, ReadOnlyReplicaRefusesWrites) {
   replication.replica = true;
   EXPECT_EQ(run("SET a 1"), "-READONLY You can't write against a read only replica.|");

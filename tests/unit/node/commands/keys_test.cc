@@ -200,6 +200,14 @@ TEST_F(Keys, RestoreIntoThePastOnlyDeletes) {
   EXPECT_EQ(effects(), Lines{"0: DEL a"});
 }
 
+TEST_F(Keys, RestoreRefusesATimeToLiveThatOverflows) {
+  run("SET a old");
+  EXPECT_EQ(restore("a", "9223372036854775807", "v", {"REPLACE"}), "-ERR invalid expire time in 'restore' command\r\n");
+  EXPECT_EQ(run("GET a"), "$3|old|");
+  EXPECT_EQ(restore("a", "9223372036854775807", "v", {"REPLACE", "ABSTTL"}), "+OK\r\n");
+  EXPECT_EQ(run("GET a"), "$1|v|");
+}
+
 TEST_F(Keys, RestoreSetsTheIdleTime) {
   EXPECT_EQ(restore("a", "0", "v", {"IDLETIME", "1000"}), "+OK\r\n");
   EXPECT_EQ(run("OBJECT IDLETIME a"), ":1000|");

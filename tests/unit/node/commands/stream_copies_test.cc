@@ -138,6 +138,62 @@ TEST_F(StreamCopies, ClaimsThatFindNothingCreateTheConsumerSinceVersion72) {
   EXPECT_THAT(run("XINFO GROUPS s"), HasSubstr("consumers|:3|"));
 }
 
+TEST_F(StreamCopies, RereadingPendingEntriesCountsAsADelivery) {
+  run("XDEL s 2-1");
+  clock.advance(Millis(5));
+  run("XREADGROUP GROUP g c COUNT 3 STREAMS s 0");
+  run("XREADGROUP GROUP g c NOACK STREAMS s 2-1");
+  const std::string pending = run("XPENDING s g - + 10");
+  EXPECT_THAT(pending, HasSubstr("|1-1|$1|c|:0|:2|*4|$3|2-1|$1|c|:5|:1|*4|$3|3-1|$1|c|:0|:3|"));
+  replay_effects();
+  EXPECT_EQ(run("XPENDING s g - + 10"), pending);
+}
+
+TEST_F(StreamCopies, EveryChangeOfAGroupTriggersWatch) {
+  server::Session& watcher = connect();
+  const auto triggers = [&](const char* line) {
+    run(watcher, "WATCH s");
+    run(line);
+    run(watcher, "MULTI");
+    return run(watcher, "EXEC") == "*-1|";
+  };
+  for (const char* line :
+       {"XACK s g 1-1", "XREADGROUP GROUP g c STREAMS s 0", "XCLAIM s g d 0 2-1", "XAUTOCLAIM s g d 0 0",
+        "XNACK s g FAIL IDS 1 2-1", "XGROUP CREATE s h 0", "XGROUP CREATECONSUMER s h c", "XACKDEL s g ACKED IDS 1 3-1",
+        "XGROUP SETID s h 6-1", "XGROUP DESTROY s h", "XSETID s 9-1", "XDEL s 4-1", "XDELEX s DELREF IDS 1 4-1"})
+    EXPECT_TRUE(triggers(line)) << line;
+  for (const char* line : {"XACK s g 1-1", "XREADGROUP GROUP g c STREAMS s >", "XREADGROUP GROUP g c STREAMS s 9",
+                           "XDELEX s DELREF IDS 1 4-1"})
+    EXPECT_FALSE(triggers(line)) << line;
+}
+
+TEST_F(StreamCopies, AGroupHasNotReadMoreThanWasAdded) {
+  run("XTRIM s MAXLEN 1");
+  run("XSETID s 6-1 ENTRIESADDED 2");
+  EXPECT_THAT(run("XINFO GROUPS s"), HasSubstr("entries-read|:2|$3|lag|:0|"));
+}
+
+TEST_F(StreamCopies, AMissingEntryIsNotReportedAsReferenced) {
+  run("XGROUP CREATE s behind 0");
+  run("XDEL s 1-1");
+  EXPECT_EQ(run("XDELEX s ACKED IDS 3 1-1 2-1 9-1"), "*3|:-1|:2|:-1|");
+  EXPECT_EQ(run("XACKDEL s g ACKED IDS 2 1-1 2-1"), "*2|:1|:2|");
+}
+
+TEST_F(StreamCopies, TrimmingContinuesPastReferencedEntriesUnlessAnOlderRedisDidNot) {
+  config.encodings.stream_node_entries = 2;
+  node.configure(config);
+  for (const std::string key : {"ours", "theirs"}) {
+    for (int i = 1; i <= 6; ++i) run(fmt::format("XADD {} {}-1 a b", key, i));
+    run("XGROUP CREATE " + key + " g 0");
+    run("XREADGROUP GROUP g c STREAMS " + key + " >");
+    run("XACK " + key + " g 1-1 2-1 5-1 6-1");
+  }
+  EXPECT_EQ(run("XTRIM ours MAXLEN 3 ACKED"), ":3|");
+  apply({"XTRIM", "theirs", "MAXLEN", "3", "ACKED"});
+  EXPECT_EQ(run("XLEN theirs"), ":4|");
+}
+
 TEST_F(StreamCopies, TrimmingAcknowledgedEntriesIsNotADeletion) {
   run("XACK s g 1-1 2-1 4-1");
   EXPECT_EQ(run("XTRIM s MAXLEN 0 ACKED"), ":3|");

@@ -6,9 +6,15 @@ namespace {
 
 using Strings = testing::NodeTest;
 
-TEST_F(Strings, NxFailsBeforeAConditionChecksTheType) {
+TEST_F(Strings, AConditionExcludesNxAndXxExceptInTheAofOfRedis) {
+  run("SET a old");
+  for (const char* options :
+       {"IFEQ old NX", "IFEQ old XX", "XX IFEQ old", "IFNE x GET XX", "IFDNE 0123456789abcdef NX"})
+    EXPECT_EQ(run(fmt::format("SET a new {}", options)), "-ERR syntax error|") << options;
+  const std::vector<std::string_view> logged{"SET", "a", "new", "IFEQ", "old", "XX"};
+  EXPECT_TRUE(node.execute_from_log(connect(), logged));
+  EXPECT_EQ(run("GET a"), "$3|new|");
   run("RPUSH l a");
-  EXPECT_EQ(run("SET l v IFNE x NX"), "$-1|");
   EXPECT_TRUE(run("SET l v IFNE x").starts_with("-WRONGTYPE"));
 }
 

@@ -37,6 +37,21 @@ TEST_F(TrackingTest, TellsOnceOfAChangeToWhatWasRead) {
   EXPECT_EQ(heard(tracker), of("b"));
 }
 
+TEST_F(TrackingTest, BroadcastsOnlyTheNamesOfKeysThatTheUserMayRead) {
+  run("acl setuser app on nopass ~a* %W~w* +client +hget (%R~b* +hget)");
+  run(tracker, "auth app x");
+  server::Session& admin = connect();
+  admin.set_protocol(3);
+  for (server::Session* session : {&tracker, &admin}) EXPECT_EQ(run(*session, "client tracking on bcast"), "+OK|");
+  run("set secret 1");
+  EXPECT_EQ(heard(tracker), "");
+  EXPECT_EQ(heard(admin), of("secret"));
+  run("mset a 1 b 1 w 1");
+  EXPECT_EQ(heard(tracker), ">2|$10|invalidate|*2|$1|a|$1|b|");
+  run("flushall");
+  EXPECT_EQ(heard(tracker), kEverything);
+}
+
 TEST_F(TrackingTest, TellsOfOwnChangesBehindTheReply) {
   run(tracker, "client tracking on");
   run(tracker, "get a");
