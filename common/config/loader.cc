@@ -152,7 +152,7 @@ po::parsed_options to_parsed_options(const po::options_description& rows, Loadin
       }
       auto error = error_at(loading.registry, directive, std::move(reason));
       if (!explained) error.suggestion = loading.registry.did_you_mean(directive.name);
-      if (!explained && !error.suggestion && !directive.name.empty())
+      if (!explained && !error.suggestion && !directive.name.empty() && directive.name != "include")
         error.reason += "; if this is an option of a newer Redis or Valkey that you do not rely on, delete the line";
       loading.errors.emplace_back(i, std::move(error));
       continue;
