@@ -1,6 +1,7 @@
 #include "common/net/socket.h"
 
 #include <arpa/inet.h>
+#include <linux/sock_diag.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -9,6 +10,7 @@
 #include <sys/un.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <cerrno>
 #include <cstring>
@@ -116,6 +118,29 @@ void set_keepalive(int fd, int seconds) {
 
 void limit_unsent_bytes(int fd, int bytes) {
   (void)::setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
+}
+
+void limit_buffers(int fd, std::optional<int> bytes) {
+  constexpr int kLeastReceiveBuffer = 128 * 1024;  // the kernel's default, below which loopback's large segments stall
+  limit_unsent_bytes(fd, bytes.value_or(0));
+  const int unlocked = 0;
+  if (!bytes) return (void)::setsockopt(fd, SOL_SOCKET, SO_BUF_LOCK, &unlocked, sizeof unlocked);
+  // The kernel doubles this size for its overhead, and no longer widens the window by itself.
+  const int window = std::max(*bytes, kLeastReceiveBuffer) / 2;
+  (void)::setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &window, sizeof window);
+  (void)::setsockopt(fd, IPPROTO_TCP, TCP_WINDOW_CLAMP, &window, sizeof window);
+}
+
+size_t buffered_bytes(int fd) {
+  std::array<uint32_t, SK_MEMINFO_VARS> memory{};
+  socklen_t size = sizeof memory;
+  (void)::getsockopt(fd, SOL_SOCKET, SO_MEMINFO, memory.data(), &size);
+  return size_t{memory[SK_MEMINFO_RMEM_ALLOC]} + memory[SK_MEMINFO_WMEM_QUEUED] + memory[SK_MEMINFO_FWD_ALLOC];
+}
+
+void reset_connection(int fd) {
+  const sockaddr nobody{.sa_family = AF_UNSPEC, .sa_data = {}};
+  (void)::connect(fd, &nobody, sizeof nobody);
 }
 
 size_t unread_bytes(int fd) {

@@ -36,6 +36,12 @@ void set_no_delay(int fd, bool enabled);
 void set_keepalive(int fd, int seconds);
 // Makes the socket refuse more output while this many bytes wait to be sent for the first time.
 void limit_unsent_bytes(int fd, int bytes);
+// Limits a TCP socket's unsent and unread bytes to about this many each, or returns it to the kernel's automatic sizes.
+void limit_buffers(int fd, std::optional<int> bytes);
+// Returns the memory that the kernel holds for a socket's input and output.
+size_t buffered_bytes(int fd);
+// Resets a TCP connection and frees its buffers immediately, which closing it would not do. The descriptor stays open.
+void reset_connection(int fd);
 // Makes closing the connection send a reset. That discards unsent data and leaves no TIME_WAIT state, which would use up
 // local ports.
 void make_disposable(int fd);

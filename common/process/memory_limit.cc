@@ -12,16 +12,19 @@ namespace holdfast::process {
 
 namespace {
 
-// Returns the number after `name` in a file with lines of the form `name number ...`, or the file's first word if `name`
+// Returns the number after `name` in a text with lines of the form `name number ...`, or the text's first word if `name`
 // is empty. Returns nullopt for "max".
-std::optional<uint64_t> number_in(FileSystem& fs, const std::string& path, std::string_view name = {}) {
-  const std::string text = read_whole_file(fs, path).value_or("");
+std::optional<uint64_t> number_after(std::string_view text, std::string_view name) {
   for (const std::string_view line : split(text, '\n')) {
     if (!line.starts_with(name)) continue;
     const std::string_view value = trim(line.substr(name.size()));
     return parse_uint64(value.substr(0, value.find(' ')));
   }
   return std::nullopt;
+}
+
+std::optional<uint64_t> number_in(FileSystem& fs, const std::string& path, std::string_view name = {}) {
+  return number_after(read_whole_file(fs, path).value_or(""), name);
 }
 
 // In v1, memory.stat also covers the groups above, which a container cannot see.
@@ -55,6 +58,17 @@ std::optional<uint64_t> machine_memory(FileSystem& fs, std::string_view name) {
   return kilobytes ? std::optional(*kilobytes * 1024) : std::nullopt;
 }
 
+std::optional<KernelMemory> kernel_memory(FileSystem& fs, const std::string& statistics_file) {
+  const std::string text = read_whole_file(fs, statistics_file).value_or("");
+  const auto sockets = number_after(text, "sock ");
+  if (!sockets) return std::nullopt;
+  const auto field = [&](std::string_view name) { return number_after(text, name).value_or(0); };
+  // Linux has reported the total only since 5.18. It also covers pipes and unix sockets, which have no field.
+  const uint64_t parts = field("kernel_stack ") + field("pagetables ") + field("percpu ") + field("slab ");
+  const uint64_t total = std::max(field("kernel "), parts), reclaimable = std::min(total, field("slab_reclaimable "));
+  return KernelMemory{.bytes = *sockets + total - reclaimable + field("shmem "), .socket_bytes = *sockets};
+}
+
 MemoryLimit memory_limit(FileSystem& fs) {
   // /proc/meminfo comes first because LXC shows a container's limit there. A sandbox may hide the file.
   MemoryLimit lowest{.bytes = machine_memory(fs, "MemTotal:").value_or(physical_memory())};
@@ -63,7 +77,10 @@ MemoryLimit memory_limit(FileSystem& fs) {
     lowest.of_control_group |= limit < lowest.bytes;
     lowest.bytes = std::min(lowest.bytes, limit);
     lowest.hard_bytes = std::min(lowest.hard_bytes, hard);
+    const std::string statistics = group + "/memory.stat";
+    if (lowest.statistics_file.empty() && kernel_memory(fs, statistics)) lowest.statistics_file = statistics;
   }
+  if (!lowest.of_control_group) lowest.statistics_file.clear();
   return lowest;
 }
 

@@ -72,6 +72,7 @@ size_t Connection::object_bytes() const {
 
 void Connection::start() {
   if (socket_.fd() < 0) return close_now();
+  limit_socket();
   socket_.start();
 }
 
@@ -413,6 +414,8 @@ void Connection::detach(ThreadedSocket::Receiver receiver) {
 }
 
 void Connection::close_now() {
+  // A closed socket would keep its unread replies in this process's memory limit for minutes.
+  if (socket_share_ != SocketMemory::kUnlimited && socket_.is_full()) net::reset_connection(socket_.fd());
   closing = leaving = true;
   server_.client_memory.forget(*this);
   close_when_sent_ = false;
@@ -433,6 +436,7 @@ void Connection::free_buffers(bool input_too) {
 }
 
 void Connection::tend() {
+  limit_socket();
   if (input_ended_ && stands_still()) drop();
   check_output_limit();
   // A client whose reply waits for the disk or the voters is not idle, unless it has stopped reading.
@@ -568,6 +572,15 @@ void Connection::make_block_if_full() {
   if (replies_.worth_block() && !being_written()) replies_.make_block();
 }
 
+// A replica's stream must be in the kernel before any reply, and a site link may need a wide window. A trunk limits
+// itself, and starts as a connection that is detached.
+void Connection::limit_socket() {
+  const bool exempt = type == ClientType::replica || type == ClientType::site || is_channel() || next_owner_ != nullptr;
+  const int share = exempt ? SocketMemory::kUnlimited : server_.socket_memory.share();
+  if (std::exchange(socket_share_, share) == share) return;
+  net::limit_buffers(socket_.fd(), share == SocketMemory::kUnlimited ? std::nullopt : std::optional(share));
+}
+
 // Returns false if nothing may be sent now.
 bool Connection::prepare_sending() {
   // A command in progress may serve others meanwhile. finish_batch() comes back to this.
@@ -584,6 +597,7 @@ bool Connection::prepare_sending() {
     return false;
   }
   replies_.note_peak();
+  limit_socket();
   return true;
 }
 
@@ -620,7 +634,9 @@ void Connection::restart_output() {
 // Sends what is before `end`, in one write. Returns false if some of it is left.
 bool Connection::send_replies(size_t end) {
   if (replies_.sent() == end) return true;
-  if (!count_sent(replies_.send(socket_, end))) return false;
+  // An I/O thread fills all of its sockets before the executor can measure them, so it gets only a share for each.
+  const size_t most = socket_.writes_on_thread() ? replies_.sent() + static_cast<size_t>(socket_share_) : end;
+  if (!count_sent(replies_.send(socket_, std::min(end, most)))) return false;
   if (replies_.sent() == end) return true;
   turn_.flush_soon(*this);
   return false;
@@ -650,6 +666,7 @@ bool Connection::count_sent(net::Transfer sent) {
     ++server_.stats.writes;
     ++server_.stats.by_thread[socket_.thread_number()].writes;
     server_.stats.threaded_writes += socket_.writes_on_thread() ? 1 : 0;
+    server_.socket_memory.count(sent.count);
     return true;
   }
   if (!sent.must_wait()) {

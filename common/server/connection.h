@@ -15,6 +15,7 @@
 #include "common/server/client_socket.h"
 #include "common/server/reply_output.h"
 #include "common/server/request_input.h"
+#include "common/server/socket_memory.h"
 #include "common/server/turn_pacer.h"
 #include "common/session/session.h"
 
@@ -156,6 +157,7 @@ class Connection final : public Session, private net::StreamEvents {
   // Returns whether a command is writing into the buffer, and may remember places in it.
   bool being_written() const { return in_request_ || replying; }
   void make_block_if_full();
+  void limit_socket();
   bool prepare_sending();
   void restart_output();
   bool send_replies(size_t end);
@@ -188,6 +190,7 @@ class Connection final : public Session, private net::StreamEvents {
   bool source_waits_ = false;  // its last write had to wait, and must be repeated before any other
   Instant soft_limit_since_{};
   bool over_soft_limit_ = false;
+  int socket_share_ = SocketMemory::kUnlimited;  // as last set in the kernel
 
   bool in_request_ = false, withheld_ = false;  // adjacent, so that one instruction tests both
   bool event_missed_ = false;

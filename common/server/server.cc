@@ -217,6 +217,7 @@ void Server::accepted(std::unique_ptr<net::Transport> transport, bool unix_socke
   connections_.emplace_hint(connections_.end(), connection->id, connection);
   // The clients on a trunk must not get the permissions of their proxy.
   if (connection->certificate != nullptr && !is_channel) certificate_logins.log_in(*connection);
+  socket_memory.client_added(connections_.size());
   connection->start();
 }
 

@@ -23,6 +23,7 @@
 #include "common/server/certificate_logins.h"
 #include "common/server/channel_addresses.h"
 #include "common/server/server_settings.h"
+#include "common/server/socket_memory.h"
 #include "common/session/client_memory.h"
 #include "common/session/client_totals.h"
 #include "common/session/pauses.h"
@@ -59,6 +60,7 @@ class Server {
   ServerStats stats;
   ClientMemory client_memory;  // counted under maxmemory-clients
   OutputMemory output_memory;
+  SocketMemory socket_memory;
   resp::MemoryRoom* memory_room = nullptr;  // If set before clients connect, it limits their requests and replies.
   PubSub pubsub{output_memory};
   ChannelAddresses channel_addresses;

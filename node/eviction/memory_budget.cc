@@ -10,6 +10,7 @@ namespace {
 constexpr uint64_t kKilobyte = 1024, kMegabyte = 1024 * kKilobyte;
 constexpr uint64_t kSmallOutput = 64 * kKilobyte;
 constexpr Seconds kReaderPatience{10};
+constexpr uint64_t kDesperatePercentLeft = 16;  // of the headroom
 
 uint64_t above(uint64_t value, uint64_t base) { return value - std::min(value, base); }
 
@@ -40,6 +41,15 @@ void MemoryBudget::configure(uint64_t limit, uint64_t hard_limit, uint64_t max_m
   hard_ = with_headroom(hard_limit);
   target_ = with_headroom(target);
   max_memory_ = eviction_limit_ = max_memory;
+}
+
+void MemoryBudget::set_kernel_memory(uint64_t bytes, uint64_t socket_bytes) {
+  hard_.kernel_bytes = target_.kernel_bytes = bytes;
+  socket_bytes_ = socket_bytes;
+}
+
+uint64_t MemoryBudget::Limit::leaving(uint64_t percent_of_headroom) const {
+  return above(bytes - headroom / 100 * percent_of_headroom, kernel_bytes);
 }
 
 uint64_t MemoryBudget::threshold(MemoryPressure pressure) const {
@@ -80,11 +90,12 @@ void MemoryBudget::measured(const Sample& sample, Instant now) {
   // Growth during a delay does not come from writes, and must not extend it without end.
   if (!delays_writes_ || pressure_ < MemoryPressure::high) delay_end_ = now + delay_for(sample);
   sample_ = sample;
+  sample_.output += socket_bytes_;
   if (now >= room_end_) requested_room_ = 0;
   const bool critical = pressure_ == MemoryPressure::critical;
   // On a full queue, each pop leaves the critical level and the next push enters it again. That must not start a new wait.
   const bool waiting_helps =
-      (sample.recovering || sample.may_evict || is_significant(sample.output)) && now >= impatient_until_;
+      (sample.recovering || sample.may_evict || is_significant(sample_.output)) && now >= impatient_until_;
   refuses_writes_ = persists(critical, critical_since_, now) || (critical && !waiting_helps);
   if (refuses_writes_) impatient_until_ = now + kPatience;
   delays_writes_ = !refuses_writes_ && (critical || now < delay_end_);
@@ -129,6 +140,19 @@ std::optional<uint64_t> MemoryBudget::output_limit() const {
   return sheds ? std::optional(headroom() / 16) : std::nullopt;
 }
 
+uint64_t MemoryBudget::socket_allowance(uint64_t resident) const {
+  return std::max(step(), above(limit_for_requests().leaving(kDesperatePercentLeft), resident) / 4);
+}
+
+// Each socket can take more than its share of socket_room(), so very many slow clients still fill the memory. They are
+// disconnected before the node would refuse writes because of them.
+uint64_t MemoryBudget::socket_excess(uint64_t resident, Instant now) const {
+  const Limit limit = limit_for_requests();
+  const bool overdue = critical_since_ && now - *critical_since_ >= kPatience / 2;
+  const bool sheds = socket_bytes_ > socket_room() && (overdue || resident >= limit.leaving(kDesperatePercentLeft));
+  return sheds ? above(resident, limit.threshold(MemoryPressure::high)) : 0;
+}
+
 // Many clients send a whole pipeline before they read, so the node keeps receiving from a delayed one. That saves memory
 // only while its requests are smaller than its replies.
 bool MemoryBudget::delays_reader(uint64_t unread_bytes, uint64_t input_bytes) const {
@@ -138,7 +162,9 @@ bool MemoryBudget::delays_reader(uint64_t unread_bytes, uint64_t input_bytes) co
 }
 
 // At 96%, holding and refusing writes has not stopped the growth.
-bool MemoryBudget::is_desperate() const { return enabled() && sample_.resident >= hard_.leaving(16); }
+bool MemoryBudget::is_desperate() const {
+  return enabled() && sample_.resident >= hard_.leaving(kDesperatePercentLeft);
+}
 
 bool MemoryBudget::drops_reader(Nanos idle, uint64_t input_bytes) const {
   return idle > kReaderPatience || (is_desperate() && input_bytes >= kMegabyte);
@@ -152,7 +178,7 @@ bool MemoryBudget::cancels_snapshot(uint64_t held_bytes, bool replica) const {
 // Without a budget, the operator has set no memory aside, so the margin of a large node is kept small.
 MemoryBudget::Limit MemoryBudget::limit_for_requests() const {
   if (enabled()) return hard_;
-  return {hard_.bytes, std::min(hard_.bytes / 4, std::max(256 * kMegabyte, hard_.bytes / 16))};
+  return {hard_.bytes, std::min(hard_.bytes / 4, std::max(256 * kMegabyte, hard_.bytes / 16)), hard_.kernel_bytes};
 }
 
 // A costly request gets 99% instead of 94%.
@@ -164,7 +190,7 @@ bool MemoryBudget::fits_request(uint64_t resident, bool costly) const {
 
 bool MemoryBudget::fits_small_request(uint64_t resident) const {
   const uint64_t page_tables = hard_.bytes / 256, margin = std::min(3 * kMegabyte, hard_.bytes / 32);
-  return fits_request(resident, true) || resident + page_tables + margin <= hard_.bytes;
+  return fits_request(resident, true) || resident + page_tables + margin <= hard_.leaving(0);
 }
 
 bool MemoryBudget::fits_value(uint64_t resident) const {

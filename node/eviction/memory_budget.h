@@ -2,6 +2,7 @@
 //
 // maxmemory counts neither fragmentation nor most buffers, but the kernel does, and kills the process. The budget compares
 // the kernel's figure with thresholds in the headroom, which is the part of the limit above maxmemory, up to a quarter.
+// What the kernel charges for itself, such as socket buffers under cgroup v2, lowers all of these thresholds.
 // A soft limit, above which the kernel only slows the process down, causes no measure that fails a command.
 // See docs/internals/memory-limits.md.
 #pragma once
@@ -54,6 +55,9 @@ class MemoryBudget {
   uint64_t headroom() const { return target_.headroom; }
   uint64_t hard_limit() const { return hard_.bytes; }
 
+  // Sets what counts toward the limits besides the resident memory, and how much of that is in socket buffers.
+  void set_kernel_memory(uint64_t bytes, uint64_t socket_bytes);
+  uint64_t kernel_bytes() const { return hard_.kernel_bytes; }
   void measured(const Sample& sample, Instant now);
   // Lowers or raises eviction_limit() after a measurement. `counted` is the memory that counts toward maxmemory.
   void adjust_eviction(uint64_t counted, bool may_evict, Instant now);
@@ -81,6 +85,12 @@ class MemoryBudget {
   bool drops_reader(Nanos idle, uint64_t input_bytes) const;
   // Returns the total output above which clients that do not keep up are disconnected, if there is more than that now.
   std::optional<uint64_t> output_limit() const;
+  // Returns how much the clients' sockets may buffer together, in each direction.
+  uint64_t socket_room() const { return limit_for_requests().headroom / 8; }
+  // Returns how many bytes the node may write to sockets before it must read the kernel's figures again.
+  uint64_t socket_allowance(uint64_t resident) const;
+  // Returns how much to free now by disconnecting the clients with the fullest sockets, if those exceed socket_room().
+  uint64_t socket_excess(uint64_t resident, Instant now) const;
   bool cancels_snapshot(uint64_t held_bytes, bool replica) const;
   uint64_t eviction_limit() const { return std::min(eviction_limit_, max_memory_ - requested_room_); }
   // Returns whether one request or script may bring the process to `resident`. `costly`: a failure would hurt, because the
@@ -93,8 +103,8 @@ class MemoryBudget {
 
  private:
   struct Limit {
-    uint64_t bytes = 0, headroom = 0;
-    uint64_t leaving(uint64_t percent_of_headroom) const { return bytes - headroom / 100 * percent_of_headroom; }
+    uint64_t bytes = 0, headroom = 0, kernel_bytes = 0;
+    uint64_t leaving(uint64_t percent_of_headroom) const;  // returns the resident memory at which that much is left
     uint64_t threshold(MemoryPressure pressure) const;
   };
 
@@ -108,7 +118,7 @@ class MemoryBudget {
   Limit hard_;
   Limit target_;  // the soft limit if it is above maxmemory, and otherwise the hard one
   uint64_t max_memory_ = 0, eviction_limit_ = 0;
-  uint64_t requested_room_ = 0;
+  uint64_t requested_room_ = 0, socket_bytes_ = 0;
   Instant room_end_{};
   Sample sample_;
   MemoryPressure pressure_ = MemoryPressure::none;

@@ -119,6 +119,12 @@ process::MemoryLimit reread_system_memory() {
   return system_memory;
 }
 
+std::optional<process::KernelMemory> kernel_memory_facts() {
+  if (system_memory.statistics_file.empty()) return process::KernelMemory{};
+  PosixFileSystem fs;
+  return process::kernel_memory(fs, system_memory.statistics_file);
+}
+
 std::string system_name() {
   utsname name{};
   if (::uname(&name) != 0) return "";

@@ -24,6 +24,8 @@ uint64_t anonymous_resident_bytes();
 uint64_t
 system_memory_bytes();  // the limit of the container or machine when it was last read, because INFO is frequent
 process::MemoryLimit reread_system_memory();
+// Returns what else counts toward that limit. It is zero without cgroup v2, and nullopt if it cannot be read now.
+std::optional<process::KernelMemory> kernel_memory_facts();
 std::string system_name();           // "Linux 6.1.0-18-amd64 x86_64"
 std::string executable_path();       // of this process
 std::string allocator_statistics();  // jemalloc's report, for people to read

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <string_view>
 #include <utility>
 
 #include "common/log/log.h"
 #include "common/memory/jemalloc.h"
+#include "common/net/socket.h"
 #include "common/server/client_line.h"
 #include "common/server/connection.h"
 #include "node/engine/evictor.h"
@@ -50,6 +52,25 @@ server::Session* largest_reader(server::Server& server) {
   return largest;
 }
 
+// Disconnects the clients with the fullest sockets, until `excess` bytes are free or the other clients' sockets fit `room`.
+void shed_sockets(server::Server& server, uint64_t excess, uint64_t room) {
+  std::vector<std::pair<size_t, server::Session*>> sockets;
+  uint64_t total = 0;
+  for (const auto& [id, session] : server.connections()) {
+    const bool is_client = session->type == server::ClientType::normal || session->type == server::ClientType::pubsub;
+    if (!is_client || session->no_evict || session->leaving || session->is_channel()) continue;
+    total += sockets.emplace_back(net::buffered_bytes(session->file_descriptor()), session).first;
+  }
+  std::ranges::sort(sockets, std::greater{});
+  const uint64_t most = std::max(room, total - std::min(total, excess));
+  for (const auto& [bytes, session] : sockets) {
+    if (total <= most) return;
+    total -= bytes;
+    close_reader(server, *session);
+    net::reset_connection(session->file_descriptor());
+  }
+}
+
 }  // namespace
 
 MemoryDriver::MemoryDriver(boost::asio::io_context& io, const Parts& parts) : parts_(parts), timer_(io) {
@@ -83,6 +104,22 @@ void MemoryDriver::configure() {
   parts_.node.server().memory_room = this;
   measure_after_ = budget_.enabled() ? 0 : UINT64_MAX;
   parts_.compactor.set_pressure(budget_.pressure(), budget_.headroom());
+  server::Server& server = parts_.node.server();
+  sockets_are_charged_ = !limit.statistics_file.empty();
+  server.socket_memory.set_room(sockets_are_charged_ ? budget_.socket_room() : UINT64_MAX, server.connections().size());
+  server.socket_memory.on_growth = [this] { watch_kernel_memory(); };
+  watch_kernel_memory();
+}
+
+// One turn can fill many sockets without allocating anything, so this also runs between two writes.
+void MemoryDriver::watch_kernel_memory() {
+  server::Server& server = parts_.node.server();
+  if (const auto kernel = kernel_memory_facts()) budget_.set_kernel_memory(kernel->bytes, kernel->socket_bytes);
+  if (!sockets_are_charged_) return server.socket_memory.set_allowance(INT64_MAX);
+  const uint64_t resident = resident_after_purge(0);
+  const uint64_t excess = budget_.socket_excess(resident, server.now());
+  if (excess > 0) shed_sockets(server, excess, budget_.socket_room());
+  server.socket_memory.set_allowance(budget_.socket_allowance(resident));
 }
 
 // The allocator keeps free pages for ten seconds, and they must not be the reason for any harsher measure.
@@ -238,6 +275,7 @@ void MemoryDriver::check_soon() {
   timer_.start(kCheckPeriod, [this] {
     timer_set_ = false;
     if (parts_.node.in_transaction()) return check_soon();
+    watch_kernel_memory();
     measure();
     release();
     retry_for_room();
@@ -281,6 +319,7 @@ void MemoryDriver::tick() {
   const Instant now = node.clock().now();
   if (now >= read_limit_at_) configure();
   reading_.reset();
+  watch_kernel_memory();
   if (!budget_.enabled() || node.in_transaction()) return;
   purged_to_ = 0;
   measure();
@@ -305,12 +344,12 @@ void MemoryDriver::log_measures(Instant now) {
   const MemoryFacts facts = allocator_facts();
   log::warning(
       "Resident memory is {} MB of the {} MB that this process may use, so the node {}. Fragmentation takes {} MB, "
-      "snapshot and AOF buffers {} MB, replication {} MB, unread replies {} MB and scripts {} MB. If this recurs, raise "
-      "the memory limit or lower maxmemory.",
+      "snapshot and AOF buffers {} MB, replication {} MB, unread replies {} MB and scripts {} MB. The kernel charges "
+      "another {} MB for sockets and other overhead. If this recurs, raise the memory limit or lower maxmemory.",
       budget_.resident() >> 20, (measure == 3 ? budget_.hard_limit() : budget_.limit()) >> 20, kMeasures[measure],
       MemoryUse{facts.allocated_bytes, facts.active_bytes}.waste() >> 20, node.persistence().buffered_bytes() >> 20,
       node.replication().memory().beyond_backlog() >> 20, node.server().output_memory.all_waiting() >> 20,
-      node.script_memory() >> 20);
+      node.script_memory() >> 20, budget_.kernel_bytes() >> 20);
 }
 
 }  // namespace holdfast::node

@@ -64,6 +64,7 @@ class MemoryDriver final : public MemoryGuard {
   uint64_t resident_after_purge(uint64_t planned);
   bool fits_request(uint64_t bytes, bool costly) const;
   bool must_wait(const server::Session& session, MemoryBudget::Growth growth) const;
+  void watch_kernel_memory();
   void check_soon();
   void release();
   void retry_for_room();
@@ -72,6 +73,7 @@ class MemoryDriver final : public MemoryGuard {
   const Parts parts_;
   net::Timer timer_;
   bool timer_set_ = false;
+  bool sockets_are_charged_ = false;  // to the memory limit
   std::vector<Held> held_;
   std::map<uint64_t, WithoutRoom> without_room_;  // by client ID
   uint64_t purged_to_ = 0;                        // resident memory after the last purge of this tick

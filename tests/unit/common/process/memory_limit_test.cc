@@ -95,6 +95,30 @@ TEST_F(MemoryLimitTest, V1ReportsTheLimitOfAGroupThatTheContainerCannotSee) {
   EXPECT_EQ(limit(), "128 of the group");
 }
 
+TEST_F(MemoryLimitTest, V2ChargesSocketsAndWhatElseItCannotReclaim) {
+  const std::string file = "/sys/fs/cgroup/a.slice/node.service/memory.stat";
+  const std::string fields =
+      "anon 9000000\nfile 8000000\nkernel_stack 1\npagetables 20\nsec_pagetables 0\npercpu 300\nsock 50000\n"
+      "shmem 600000\nslab_reclaimable 700\nslab_unreclaimable 4000\nslab 4700\n";
+  fs.put("/proc/self/cgroup", "0::/a.slice/node.service\n");
+  fs.put("/sys/fs/cgroup/a.slice/memory.stat", "sock 99999999\n");
+  fs.put(file, fields);
+  EXPECT_EQ(memory_limit(fs).statistics_file, "") << "there is no limit";
+  put("a.slice/memory.max", 300);
+  EXPECT_EQ(memory_limit(fs).statistics_file, file);
+  EXPECT_EQ(kernel_memory(fs, file).value().bytes, 654321U);
+  EXPECT_EQ(kernel_memory(fs, file).value().socket_bytes, 50000U);
+  fs.put(file, fields + "kernel 9700\n");
+  EXPECT_EQ(kernel_memory(fs, file).value().bytes, 659000U);
+}
+
+TEST_F(MemoryLimitTest, V1DoesNotChargeSockets) {
+  fs.put("/proc/self/cgroup", "4:memory:/\n0::/\n");
+  fs.put("/sys/fs/cgroup/memory/memory.stat", "cache 0\nshmem 5\nhierarchical_memory_limit 134217728\n");
+  EXPECT_EQ(memory_limit(fs).statistics_file, "");
+  EXPECT_FALSE(kernel_memory(fs, "/sys/fs/cgroup/missing"));
+}
+
 TEST_F(MemoryLimitTest, MalformedOrMissingFilesLeaveTheMachinesMemory) {
   fs.put("/proc/self/cgroup", "\n:\n0::\n4:memory:nowhere\n:/::\n");
   fs.put("/sys/fs/cgroup/memory.max", "");

@@ -142,6 +142,51 @@ TEST_F(MemoryBudgetTest, ClientsAndSnapshotsAreGivenUpLast) {
   EXPECT_FALSE(budget.cancels_snapshot(kMb, false));
 }
 
+TEST_F(MemoryBudgetTest, WhatTheKernelChargesLowersEveryThreshold) {
+  for (const uint64_t max_memory : {0, 750}) {
+    budget.configure(1000 * kMb, 1000 * kMb, max_memory * kMb);
+    budget.set_kernel_memory(200 * kMb, 0);
+    EXPECT_TRUE(budget.fits_request(735 * kMb, false));
+    EXPECT_FALSE(budget.fits_request(745 * kMb, false));
+    EXPECT_FALSE(budget.fits_small_request(795 * kMb));
+    EXPECT_FALSE(budget.fits_value(735 * kMb));
+  }
+  EXPECT_EQ(budget.pressure_at(635 * kMb), MemoryPressure::none);
+  EXPECT_EQ(budget.pressure_at(735 * kMb), MemoryPressure::critical);
+  budget.set_kernel_memory(2000 * kMb, 0);
+  EXPECT_EQ(budget.pressure_at(0), MemoryPressure::critical);
+}
+
+TEST_F(MemoryBudgetTest, FullSocketsDelayReadersButEvictNothing) {
+  budget.set_kernel_memory(150 * kMb, 150 * kMb);
+  EXPECT_EQ(limit_after(750, false), 750U);
+  EXPECT_TRUE(budget.delays_reader(kMb, 0));
+  budget.set_kernel_memory(150 * kMb, 0);
+  EXPECT_LT(limit_after(750, false), 750U) << "the kernel's other memory lasts";
+}
+
+TEST_F(MemoryBudgetTest, SocketsAreFreedBeforeWritesAreRefused) {
+  budget.set_kernel_memory(190 * kMb, 190 * kMb);
+  measure(750, false);
+  EXPECT_EQ(budget.socket_excess(750 * kMb, now), 0U);
+  now += MemoryBudget::kPatience / 2;
+  measure(750, false);
+  EXPECT_FALSE(budget.refuses_writes());
+  EXPECT_EQ(budget.socket_excess(750 * kMb, now) / kMb, 60U);
+}
+
+TEST_F(MemoryBudgetTest, SocketsAreFreedImmediatelyCloseToTheLimitIfTheyExceedTheirRoom) {
+  for (const uint64_t max_memory : {0, 750}) {
+    budget.configure(1000 * kMb, 1000 * kMb, max_memory * kMb);
+    budget.set_kernel_memory(40 * kMb, 40 * kMb);
+    EXPECT_EQ(budget.socket_allowance(880 * kMb) / kMb, 10U);
+    EXPECT_EQ(budget.socket_excess(915 * kMb, now), 0U);
+    EXPECT_EQ(budget.socket_excess(925 * kMb, now) / kMb, 85U);
+    budget.set_kernel_memory(40 * kMb, 30 * kMb);
+    EXPECT_EQ(budget.socket_excess(950 * kMb, now), 0U);
+  }
+}
+
 TEST_F(MemoryBudgetTest, OneRequestIsLimitedWithAndWithoutMaxmemory) {
   for (const uint64_t max_memory : {750, 0, 2000}) {
     budget.configure(1000 * kMb, 1000 * kMb, max_memory * kMb);
