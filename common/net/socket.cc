@@ -162,6 +162,12 @@ bool host_is_silent(int fd, Millis patience) {
   return owes && Millis(std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv)) >= patience;
 }
 
+bool HostWatch::has_vanished(int fd, Seconds patience, Instant now) {
+  if (patience == Seconds(0) || now - checked_at_ < Millis(patience) / 8) return false;
+  checked_at_ = now;
+  return host_is_silent(fd, patience);
+}
+
 std::optional<Nanos> silence_of(int fd) {
   tcp_info info{};
   socklen_t size = sizeof info;

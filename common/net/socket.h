@@ -49,6 +49,18 @@ void make_disposable(int fd);
 // TCP_USER_TIMEOUT, this tolerates a process that does not read, because its host still acknowledges the window probes.
 bool host_is_silent(int fd, Millis patience);
 
+// Notices that a peer's host has vanished. Keepalive does that only while no data is unacknowledged, and the kernel
+// retransmits for about 15 minutes.
+class HostWatch {
+ public:
+  static Seconds keepalive_patience(Seconds keepalive) { return 2 * keepalive; }  // as long as set_keepalive() waits
+  // Call it regularly. It asks the kernel only a few times within `patience`, and never if that is zero.
+  bool has_vanished(int fd, Seconds patience, Instant now);
+
+ private:
+  Instant checked_at_{};
+};
+
 // Returns how long ago the last bytes from a TCP peer arrived at this machine, read or not. Returns nothing if this is
 // not a TCP socket, or if the peer does not acknowledge what is sent to it and so may not hear us.
 std::optional<Nanos> silence_of(int fd);

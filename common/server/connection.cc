@@ -24,6 +24,7 @@ constexpr size_t kBurst = 256 * 1024;            // sent to one client in one go
 constexpr Nanos kQuiet = Seconds(2);             // buffers of an encrypted connection are freed after so long
 constexpr Nanos kPatience = Seconds(10);         // with a client that does not take its replies
 constexpr Nanos kChannelPatience = Millis(100);
+constexpr Seconds kProxyHostPatience{30};
 constexpr size_t kStrangersOutput = 16 * 1024;  // unsent replies to a client that has not logged in
 
 constexpr size_t kUncheckedInput = 32 * 1024, kUncheckedArguments = 32 * 1024;
@@ -435,7 +436,18 @@ void Connection::free_buffers(bool input_too) {
   if (input_too) input_.clear();
 }
 
+// A proxy gives up its links after 15 s of silence, and its clients resume on new ones, so the old ones are of no use.
+Seconds Connection::host_patience() const {
+  const Seconds usual = net::HostWatch::keepalive_patience(Seconds(server_.settings.tcp_keepalive_seconds));
+  if (link_ == nullptr && !is_channel()) return usual;
+  return usual == Seconds(0) ? kProxyHostPatience : std::min(usual, kProxyHostPatience);
+}
+
 void Connection::tend() {
+  if (!leaving && host_.has_vanished(socket_.fd(), host_patience(), server_.now())) {
+    log::verbose("Closing client id={} addr={}, because its host has stopped responding.", client_id, remote_);
+    drop();
+  }
   limit_socket();
   if (input_ended_ && stands_still()) drop();
   check_output_limit();

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "common/net/send_batch.h"
+#include "common/net/socket.h"
 #include "common/net/stream.h"
 #include "common/server/client_socket.h"
 #include "common/server/reply_output.h"
@@ -158,6 +159,7 @@ class Connection final : public Session, private net::StreamEvents {
   bool being_written() const { return in_request_ || replying; }
   void make_block_if_full();
   void limit_socket();
+  Seconds host_patience() const;
   bool prepare_sending();
   void restart_output();
   bool send_replies(size_t end);
@@ -171,6 +173,7 @@ class Connection final : public Session, private net::StreamEvents {
   const bool unix_;
   bool loopback_;
   std::string remote_, local_;
+  net::HostWatch host_;
   std::unique_ptr<ThreadedSocket::Receiver> next_owner_;  // of the socket, after detach()
 
   RequestInput input_;

@@ -577,9 +577,11 @@ void ReplicaSender::run_cron() {
     env_.host.replicas_pinged();
   }
   if (!attachments_.empty()) schedule_flush();  // soft output limits expire even without appends
+  // A proxy's clients can resume only with the backlog, also some time after their links were closed.
+  if (alone_since_ && env_.stream.needed()) alone_since_ = now;
   const auto ttl = env_.config.backlog_ttl;
   if (alone_since_ && ttl.count() > 0 && !env_.config.strict && now - *alone_since_ >= ttl && env_.stream.active() &&
-      !env_.stream.is_replica() && !env_.stream.needed()) {
+      !env_.stream.is_replica()) {
     env_.stream.deactivate(RunId::random(env_.random));
     env_.identity_changed();
     log::notice("Replication backlog freed after {} seconds without connected replicas.", ttl.count());

@@ -105,6 +105,10 @@ bool Client::node_is_silent(Instant now) {
   return (linked || probes) && now - node_heard_ >= patience && net::host_is_silent(node_descriptor(), patience);
 }
 
+bool Client::host_has_vanished(Seconds keepalive, Instant now) {
+  return has_client() && host_.has_vanished(client_.stream->fd(), net::HostWatch::keepalive_patience(keepalive), now);
+}
+
 bool Client::is_stalled_by_partition(Instant now) const {
   if (core.state() != State::linked || node_.pending || !core.survives_link_loss() || core.input_ended()) return false;
   const LinkSilence silence{.unheard = now - node_heard_,

@@ -12,6 +12,7 @@
 
 #include "common/net/connector.h"
 #include "common/net/send_batch.h"
+#include "common/net/socket.h"
 #include "common/net/stream.h"
 #include "sentinel/proxy/core/drain.h"
 #include "sentinel/proxy/core/memory_budget.h"
@@ -50,6 +51,7 @@ class Client {
   int node_descriptor() const { return node_.stream->fd(); }  // may be that of a trunk
   trunk::Channel* channel() const;                            // null unless its link is on a trunk
   bool node_is_silent(Instant now);                           // its host does not respond; call it regularly
+  bool host_has_vanished(Seconds keepalive, Instant now);     // the same for the client's own host
   bool is_stalled_by_partition(Instant now) const;            // which has just ended
 
   // Read once, if there may be something and the core takes it. Return whether they have.
@@ -122,6 +124,7 @@ class Client {
   bool output_ended_ = false;  // the client has been sent the end of the stream
   std::unique_ptr<Drain> drain_;
   Instant node_heard_;
+  net::HostWatch host_;
   std::string origin_ = "proxy";
   std::string certified_users_;   // A takeover does not save this, because it passes no client with TLS.
   ByteQueue* batched_ = nullptr;  // the queue of the last output_for_batch()

@@ -449,8 +449,9 @@ void ProxyServer::sweep() {
     if (client->core.enforce(quarantine_, now_)) serve_soon(*client);
     const State state = client->core.state();
     const bool unread = client->known_state == State::ended && now_ - client->ended > options_.hold_time;
-    if (unread) client->close_client();
-    if (unread || state != client->known_state) serve_soon(*client);
+    const bool is_gone = unread || client->host_has_vanished(options_.tcp_keepalive, now_);
+    if (is_gone) client->close_client();
+    if (is_gone || state != client->known_state) serve_soon(*client);
     if (state != State::ended) {
       ++(state == State::linked ? facts_.linked : state == State::relayed ? facts_.relayed : facts_.held);
     }
