@@ -63,10 +63,15 @@ void UndoLog::undo_step(Step& step) {
     if (step.kind == Kind::value) keys_.put_back(db, std::move(step.entry));
     return;
   }
-  const Step& key = steps_[step.place];
-  const auto db = static_cast<int>(key.place);
-  keys_.change_object(db, keys_.table(db).locate(key.entry->key()), [&](Object& object) {
-    object.restore(*step.entry, step.entry->expires_ms(), step.kind == Kind::present_part);
+  // All parts are restored in one change, because the object may be empty in between, which would delete its key.
+  const size_t key_step = step.place;
+  const auto db = static_cast<int>(steps_[key_step].place);
+  keys_.change_object(db, keys_.table(db).locate(steps_[key_step].entry->key()), [&](Object& object) {
+    for (;; steps_.pop_back()) {
+      const Step &part = steps_.back(), &earlier = steps_[steps_.size() - 2];
+      object.restore(*part.entry, part.entry->expires_ms(), part.kind == Kind::present_part);
+      if ((earlier.kind != Kind::absent_part && earlier.kind != Kind::present_part) || earlier.place != key_step) break;
+    }
     return size_t{1};
   });
 }

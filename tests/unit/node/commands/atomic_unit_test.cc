@@ -91,6 +91,13 @@ TEST_F(AtomicUnitTest, AListThatShrinksToAPackedValueGetsItsElementsBack) {
   }
 }
 
+TEST_F(AtomicUnitTest, AListMayBeEmptyHalfwayThroughACommand) {
+  run("RPUSH list " + std::string(1000, 'x'));
+  const std::string before = dataset();
+  EXPECT_TRUE(is_undone({"LMOVE list list LEFT RIGHT"}));
+  EXPECT_EQ(dataset(), before);
+}
+
 TEST_F(AtomicUnitTest, AnEditOfALargeValueRecordsOnlyThatEdit) {
   std::string numbers;
   for (int i = 0; i < 40'000; ++i) numbers += fmt::format(" {}", i);
