@@ -93,7 +93,7 @@ void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t e
   if (s.is_predecessor(claimant.id) && epoch < s.myself().config_epoch) inherit_imports(step, claims, epoch);
   if (claimant.slots == claims) return;
   SlotSet won;
-  (claims - claimant.slots).for_each([&](unsigned slot) {
+  (claims - claimant.slots - outdated_claims(step, claimant, epoch)).for_each([&](unsigned slot) {
     const Member* owner = s.table.owner(slot);
     if (owner == nullptr || yields(s, *owner, slot, claimant, epoch)) won.add(slot);
   });
@@ -103,6 +103,10 @@ void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t e
     postpone(s, claimant, claimed - won);
   }
   const size_t taken = won.count();
+  const std::optional<NodeId>& followed = s.peers.at(claimant.id).followed;
+  if (const Member* former = followed ? s.table.find(*followed) : nullptr;
+      former != nullptr && claimant.slot_count == 0)
+    note_replacement(s, former->id, claimant.id, epoch, won & former->slots);
   Member* const head = s.head();
   SlotSet lost;  // by this node's shard
   won.for_each([&](unsigned slot) {
@@ -132,6 +136,7 @@ void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t e
     drop_disowned(step, *head);
     // If this node keeps a slot and took a new epoch, Redis would tell the successor that all are this node's in that one.
     if (head == &s.myself()) s.health.keeps_epoch_until = step.now + quarantine(s);
+    if (head == &s.myself() && is_unexpected) s.health.replaced_at = step.now;
   }
   if (follows_new_head(step)) return;  // the successor continues the migrations
   lost.for_each([&](unsigned slot) { s.edit.set_migrating(slot, {}); });
@@ -293,6 +298,10 @@ void note_epoch(Step& step, Member& member, uint64_t epoch, const SlotSet& shown
 void hear_claims(Step& step, Member& sender, const Header& header, Heard heard) {
   Shared& s = step.s;
   if (is_late(step, sender, header)) return;
+  // An operator may give it these slots again, but its earlier claims can still arrive on its other link.
+  std::optional<Replacement>& replacement = s.peers.at(sender.id).replacement;
+  if (replacement && (header.primary || (header.slots & replacement->slots).empty()))
+    replacement->until = std::min(replacement->until, step.now + s.timeout());
   s.edit.set_flag(sender, node_flag::kNoFailover, (header.node_flags & node_flag::kNoFailover) != 0);
   const Member* before = s.head();
   if (header.primary) {
@@ -306,6 +315,7 @@ void hear_claims(Step& step, Member& sender, const Header& header, Heard heard) 
     forget_successors(s, sender.id);
     const bool was_voter = s.is_voter(sender);
     const SlotSet handed_on = sender.slots & header.slots;
+    note_replacement(s, sender.id, *header.primary, header.config_epoch, handed_on);
     s.edit.become_replica(sender, header.primary);
     if (header.primary == s.myself().id) adopt(step, handed_on);
     if (was_voter) hear_of_successor(step, header);
@@ -349,7 +359,10 @@ void take_over(Step& step, uint64_t epoch) {
   Member* old = s.head();
   if (old != nullptr) drop_disowned(step, *old);
   const SlotSet slots = old == nullptr || old == &me ? SlotSet() : old->slots;
-  if (me.primary) s.predecessor = {.id = *me.primary, .imports = {}};
+  if (me.primary) {
+    s.predecessor = {.id = *me.primary, .imports = {}};
+    note_replacement(s, *me.primary, me.id, epoch, slots);
+  }
   s.edit.become_primary(me);
   slots.for_each([&](unsigned slot) { s.edit.give(slot, &me); });
   settle_open_slots(s);

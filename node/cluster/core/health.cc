@@ -6,6 +6,7 @@
 
 #include "common/quorum/majority.h"
 #include "node/cluster/core/imports.h"
+#include "node/cluster/core/successors.h"
 
 namespace holdfast::cluster {
 
@@ -99,7 +100,7 @@ bool is_in_place(Step& step) {
     health.reached_since = step.now;
     step.look_again();
   }
-  if (s.unconfirmed || s.claims_in_doubt) return false;
+  if (s.unconfirmed || s.claims_in_doubt || doubts_remaining_slots(s)) return false;
   if (s.is_replaceable()) {
     if (health.doubted_until && !step.due(*health.doubted_until)) return false;
     if (std::exchange(health.doubted_until, std::nullopt)) health.resumed_at = step.now;

@@ -20,6 +20,14 @@ struct Vote {
   Instant at;
 };
 
+// The slots that a primary has lost to its successor. Until it hears of that, it still claims them.
+struct Replacement {
+  NodeId successor;
+  uint64_t epoch;  // in which the successor took them
+  SlotSet slots;
+  Instant until = Instant::max();  // It has stopped claiming them, and its last such message has arrived by then.
+};
+
 struct Peer {
   Member* member = nullptr;  // in the table, where it stays as long as it is known
 
@@ -55,6 +63,7 @@ struct Peer {
   uint64_t current_epoch = 0;              // as it said last
   std::optional<NodeId> followed;          // its primary, when it was a replica last
   bool took_over = false;                  // it has replaced that primary, which has not followed it yet (successors.h)
+  std::optional<Replacement> replacement;  // when it last lost its place
   Vote vote;                               // about who takes its place
   std::optional<Instant> asked_for_votes;  // when it last did
   std::optional<Instant> got_vote;  // when this node voted for it, unless it has changed its role or primary since

@@ -45,6 +45,7 @@ size_t Shared::voters() const {
 void Shared::leave_place() {
   health.doubted_until.reset();
   health.resumed_at.reset();
+  health.replaced_at.reset();
   predecessor.reset();
   imports.reset();
   postponed.clear();

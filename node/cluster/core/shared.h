@@ -64,6 +64,7 @@ struct Health {
   std::optional<uint64_t> won_epoch;      // the last one in which it took over from its primary
   std::optional<Instant> lost_at;         // when the majority went out of reach last
   std::optional<Instant> resumed_at;      // after a possible election; until its replicas are heard
+  std::optional<Instant> replaced_at;     // by a successor that has left it slots (successors.h)
   std::optional<NodeId> same_epoch;       // a primary that has shown this node's
   std::optional<Instant> replicas_asked;  // whether they still follow, before this node takes an epoch
   Instant keeps_epoch_until;              // slots have gone to a successor, and others may not know that yet

@@ -1,5 +1,7 @@
 #include "node/cluster/core/successors.h"
 
+#include <algorithm>
+
 namespace holdfast::cluster {
 
 void note_promotion(Shared& s, const Member& member, const Header& header) {
@@ -24,6 +26,37 @@ void note_lost_slots(Shared& s, const Member& head, const Member& claimant, cons
     const NodeId* target = s.table.migrating_to(slot);
     peer.took_over |= target == nullptr || *target != claimant.id;
   });
+}
+
+void note_replacement(Shared& s, const NodeId& replaced, const NodeId& successor, uint64_t epoch,
+                      const SlotSet& slots) {
+  const auto peer = s.peers.find(replaced);
+  if (peer != s.peers.end() && !slots.empty()) peer->second.replacement = {successor, epoch, slots};
+}
+
+// The successor may have moved a slot to a node whose new epoch is not known here yet. The replaced primary would outrank
+// that node, and hand the slot to its successor again, which no longer has the keys.
+SlotSet outdated_claims(const Step& step, const Member& claimant, uint64_t epoch) {
+  const std::optional<Replacement>& replacement = step.s.peers.at(claimant.id).replacement;
+  const bool applies = replacement && epoch <= replacement->epoch && step.now < replacement->until &&
+                       step.s.table.find(replacement->successor) != nullptr;
+  return applies ? replacement->slots : SlotSet();
+}
+
+// Only the node that has such a slot now claims it, so every primary must have replied. A successor cannot have moved a
+// slot that this node imported without being heard.
+bool doubts_remaining_slots(Shared& s) {
+  std::optional<Instant>& replaced_at = s.health.replaced_at;
+  if (!replaced_at) return false;
+  const Member& me = s.table.myself();
+  const auto may_have_them = [&](const auto& entry) {
+    const Peer& peer = entry.second;
+    return !peer.member->is_replica() && peer.followed != me.id && peer.confirmed < replaced_at &&
+           (peer.member->slot_count > 0 || !peer.replacement);
+  };
+  const SlotSet remaining = s.imports ? me.slots - s.imports->slots : me.slots;
+  if (remaining.empty() || std::ranges::none_of(s.peers, may_have_them)) replaced_at.reset();
+  return replaced_at.has_value();
 }
 
 void forget_successors(Shared& s, const NodeId& replaced) {

@@ -12,6 +12,12 @@ void note_promotion(Shared& s, const Member& member, const Header& header);
 void note_new_shard(Shared& s, const NodeId& member);
 // Call when `claimant` has won these slots from `head`, the primary of this node's shard.
 void note_lost_slots(Shared& s, const Member& head, const Member& claimant, const SlotSet& lost);
+// Call when a primary has lost these slots to the member that takes its place in this epoch.
+void note_replacement(Shared& s, const NodeId& replaced, const NodeId& successor, uint64_t epoch, const SlotSet& slots);
+// Returns the slots that a member can claim under this epoch only because it had not heard of its successor.
+SlotSet outdated_claims(const Step& step, const Member& claimant, uint64_t epoch);
+// Returns whether this primary has been replaced, and may have slots left only because its successor has moved them on.
+bool doubts_remaining_slots(Shared& s);
 // The member is a replica now, or an operator has given it new work. It no longer has a successor to follow.
 void forget_successors(Shared& s, const NodeId& replaced);
 

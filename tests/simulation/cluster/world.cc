@@ -155,25 +155,14 @@ void World::write() {
 }
 
 void World::check_serving() {
-  const auto table_of = [](const Member& member) -> const cluster::Table& {
-    return static_cast<const OurMember&>(member).core().table();
-  };
-  // Until a source hears the target's new epoch, a delayed claim of its former primary can give it the slot back.
-  const auto missed_import = [&](const Member& member, unsigned slot) {
-    const auto import = imports_.find(slot);
-    if (import == imports_.end() || !import->second.was_cut_off) return false;
-    const Member& target = *import->second.target;
-    const cluster::Member* known = table_of(member).find(target.id);
-    return known != nullptr && known->config_epoch < table_of(target).myself().config_epoch;
-  };
   for (const unsigned slot : watched_) {
     if (forced_slots_.contains(slot)) continue;
     std::vector<std::string> who;
     for (const auto& member : members_) {
       if (!member->is_ours() || !member->serves(slot)) continue;
       // Slots move without keys here, and for a key that it lacks the source sends clients to the target.
-      const bool sends_on = table_of(*member).migrating_to(slot) != nullptr;
-      if (!sends_on && !missed_import(*member, slot)) who.push_back(std::to_string(member->host));
+      const bool sends_on = static_cast<const OurMember&>(*member).core().table().migrating_to(slot) != nullptr;
+      if (!sends_on) who.push_back(std::to_string(member->host));
     }
     if (now() >= forced_until_) invariants_.serving(slot, who, now(), 3 * slowest_ + Millis(10));
   }

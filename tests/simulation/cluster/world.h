@@ -141,7 +141,6 @@ class World final : public Simulation {
   struct Import {
     const Member* target;
     uint64_t incarnation;
-    bool was_cut_off;  // from the source, when it got the slot
   };
   std::map<unsigned, Import> imports_;
   std::set<unsigned> forced_slots_;  // given away behind the back of their source, which may go on serving them

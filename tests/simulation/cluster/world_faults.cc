@@ -116,11 +116,7 @@ void World::move_slot() {
       return !member->is_ours() && (member.get() == target || has_replaced_target);
     };
     if (std::ranges::any_of(members_, is_reference_that_gets_it)) given_to_reference_.insert(number);
-    if (target->is_ours() && with_keys) {
-      imports_[number] = {.target = target,
-                          .incarnation = target->incarnation,
-                          .was_cut_off = !network().connected(target->host, source->host)};
-    }
+    if (target->is_ours() && with_keys) imports_[number] = {.target = target, .incarnation = target->incarnation};
     // If the source is being replaced, its successor knows nothing of this unless it hears the target.
     const Nanos unsure = Millis(100) + (source->serves(number) ? Millis(0) : shape_.node_timeout);
     forced_until_ = std::max(forced_until_, now() + unsure);
