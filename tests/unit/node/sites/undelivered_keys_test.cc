@@ -35,6 +35,7 @@ class UndeliveredKeysCopy : public testing::Test {
 };
 
 TEST_F(UndeliveredKeysCopy, ExistsOnlyWhileAPeerIsForgotten) {
+  forget_peer(false);
   add(0, 10);
   pass_generations(3);
   EXPECT_FALSE(keys.has_update());
@@ -46,6 +47,12 @@ TEST_F(UndeliveredKeysCopy, ExistsOnlyWhileAPeerIsForgotten) {
   }
   add(0, 10);
   EXPECT_FALSE(keys.has_update());
+}
+
+TEST_F(UndeliveredKeysCopy, AlsoExistsWhileAPeerIsUnknown) {
+  pass_generations(1);
+  UndeliveredKeys::apply_update(keys.take_update(), copy);
+  EXPECT_TRUE(copy);
 }
 
 TEST_F(UndeliveredKeysCopy, HasTheSameKeysAsAListAndAsABloomFilter) {
