@@ -118,13 +118,17 @@ def cache(machine: VirtualMachine) -> Iterator[redis.Redis]:
         assert all(client.set(f"later:{number}", PAGE) for number in range(10))
 
 
+def keep_writing(cache: redis.Redis) -> None:
+    """Replaces a sixth of the cache in many round trips, during which the kernel enlarges the other sockets' buffers."""
+    assert all(cache.set(f"key:{number}", os.urandom(50_000)) and cache.touch("page") for number in range(300))
+
+
 @pytest.mark.long
 def test_slow_readers_get_their_replies(cache: redis.Redis, ends: contextlib.ExitStack) -> None:
-    readers = connect(ends, (ADDRESS, 6379), 130)
+    readers = connect(ends, (ADDRESS, 6379), 180)
     for reader in readers:
         reader.send("GET page")
-    wait_for_replies(readers)
-    assert all(cache.set(f"key:{number}", PAGE) for number in range(10))
+    keep_writing(cache)
     assert all(reader.read() == PAGE for reader in readers[::10])
 
 
@@ -143,11 +147,10 @@ def test_too_many_slow_readers_are_disconnected(cache: redis.Redis, ends: contex
 
 @pytest.mark.long
 def test_slow_subscribers_get_their_messages(cache: redis.Redis, ends: contextlib.ExitStack) -> None:
-    subscribers = connect(ends, (ADDRESS, 6379), 130)
+    subscribers = connect(ends, (ADDRESS, 6379), 180)
     assert all(subscriber("SUBSCRIBE news") for subscriber in subscribers)
     assert cache.publish("news", PAGE) == len(subscribers)
-    wait_for_replies(subscribers)
-    assert all(cache.set(f"key:{number}", PAGE) for number in range(10))
+    keep_writing(cache)
     assert all(subscriber.read()[2] == PAGE for subscriber in subscribers[::10])
 
 
