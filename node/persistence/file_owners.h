@@ -19,6 +19,7 @@ struct FileOwner {
   std::string config_file;                         // empty if the node has none
   std::string directory;                           // in which it started; the files may have been moved or copied since
   std::array<std::string, kFileCount> names = {};  // empty if the node has not used that file under a default name
+  uint16_t primary_port = 0;                       // of its `replicaof` at its last start, or 0
   // These two are observed at startup, and not stored.
   bool running = false;
   bool config_file_exists = false;
@@ -33,5 +34,10 @@ std::optional<size_t> find_own_entry(const FileOwners& owners, const FileOwner& 
 // Returns the name that `self` uses for a file whose default name is `usual`.
 std::string own_file_name(const FileOwner& self, const FileOwners& others, FileOwner::File file,
                           const std::string& usual);
+
+// Returns whether the file `usual` belongs to a replica of `self`. If that replica has started first, the file may have been the
+// primary's, and a primary that began empty would empty the replica too.
+bool belongs_to_replica(const FileOwner& self, const FileOwners& others, FileOwner::File file,
+                        const std::string& usual);
 
 }  // namespace holdfast::node

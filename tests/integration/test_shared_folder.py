@@ -67,6 +67,21 @@ def test_a_new_node_leaves_the_files_of_a_stopped_one_alone(space):
     assert value_of(start(space, first.port, "a.conf")) == "first"
 
 
+@pytest.mark.parametrize("options", [(), ("--appendonly", "yes")], ids=["rdb", "aof"])
+def test_a_replica_that_starts_first_does_not_leave_its_primary_empty(space, options):
+    port = free_port()
+    primary = start(space, port, "primary.conf", *options)
+    primary.cli("SET", "key", "1")
+    primary.stop()
+    (primary.folder / "file-owners").unlink()  # Redis and earlier releases write none
+    replica = start(space, free_port(), "replica.conf", "--replicaof", "127.0.0.1", port, *options)
+    primary = start(space, port, "primary.conf", "--repl-diskless-sync-delay", 0, *options)
+    primary.cli("APPEND", "key", "2")
+    poll(lambda: value_of(replica) == "12", 30, "the replica has the old data and the new write")
+    assert [replica.stop(), primary.stop()] == [0, 0]
+    assert value_of(start(space, port, "primary.conf", *options)) == "12"
+
+
 def test_a_single_node_finds_its_data_under_any_port_and_config_file(space):
     node = start(space, free_port(), "a.conf")
     node.cli("SET", "key", "1")

@@ -23,18 +23,20 @@ FileOwners parse_owners(std::string_view text) {
   FileOwners owners;
   for (const std::string_view line : config::split_lines(text)) {
     const config::Words words = config::split_line(line).value_or(config::Words());
-    if (words.size() < 6) continue;
-    const auto port = static_cast<uint16_t>(parse_uint64(words[0]).value_or(0));
-    owners.push_back({port, words[1], words[2], {words[3], words[4], words[5]}});
+    if (words.size() < 7) continue;
+    const auto port = [&](size_t at) { return static_cast<uint16_t>(parse_uint64(words[at]).value_or(0)); };
+    owners.push_back({port(0), words[1], words[2], {words[3], words[4], words[5]}, port(6)});
   }
   return owners;
 }
 
 std::string text_of_owners(const FileOwners& owners) {
-  std::string text = "# port, config file, directory, dbfilename, appenddirname and cluster-config-file of each node\n";
+  std::string text =
+      "# port, config file, directory, dbfilename, appenddirname, cluster-config-file and primary's port\n";
   for (const FileOwner& owner : owners) {
     config::Words words{std::to_string(owner.port), owner.config_file, owner.directory};
     words.append_range(owner.names);
+    words.push_back(std::to_string(owner.primary_port));
     text += config::write_line(words) + '\n';
   }
   return text;
@@ -47,6 +49,23 @@ std::optional<uint16_t> local_primary_port(const NodeOptions& options) {
   return local ? std::optional(options.replicaof->port) : std::nullopt;
 }
 
+// Copies a file, or a directory of files. A crash leaves either all of the copy or none.
+Result<> copy_durably(FileSystem& fs, const std::string& from, const std::string& to) {
+  const std::string temporary = to + ".copying";
+  std::error_code error;
+  std::filesystem::remove_all(temporary, error);
+  std::filesystem::copy(from, temporary, std::filesystem::copy_options::recursive, error);
+  if (error) return fail("{}", error.message());
+  const auto names = fs.list(temporary);  // This fails for a file.
+  for (const std::string& name : names.value_or(std::vector<std::string>{""})) {
+    const std::string path = names ? join_path(temporary, name) : temporary;
+    const auto synced = fs.open(path, FileSystem::Mode::read).and_then([](const auto& file) { return file->sync(); });
+    if (!synced) return synced;
+  }
+  if (auto synced = names ? fs.sync_directory(temporary) : Result<>(); !synced) return synced;
+  return fs.rename(temporary, to).and_then([&] { return fs.sync_directory(directory_of(to)); });
+}
+
 }  // namespace
 
 FileClaims::FileClaims(FileSystem& fs, NodeOptions& options, const config::Registry& registry,
@@ -57,6 +76,7 @@ FileClaims::FileClaims(FileSystem& fs, NodeOptions& options, const config::Regis
       claims_{{{"dbfilename", options.dbfilename, NodeOptions().dbfilename},
                {"appenddirname", options.appenddirname, NodeOptions().appenddirname},
                {"cluster-config-file", options.cluster.config_file, ClusterOptions().config_file}}} {
+  if (options.replicaof) self_.primary_port = options.replicaof->port;
   for (const config::Directive& line : config::read_directives(sources, registry, fs).directives) {
     for (Claim& claim : claims_) {
       if (line.name == claim.option) claim.chosen.clear();
@@ -132,7 +152,11 @@ Result<> FileClaims::claim_all(const std::vector<FileOwner::File>& files) {
   const std::string path = join_path(options_.dir, kOwnersFile);
   const auto stored = fs_.exists(path) ? read_whole_file(fs_, path) : std::string();
   if (!stored) return std::unexpected(stored.error());
+  const bool starts = !identified_;
   FileOwners owners = choose_names(*stored);
+  for (const FileOwner::File file : {FileOwner::rdb, FileOwner::aof}) {
+    if (auto copied = starts ? copy_from_replica(owners, file) : Result<>(); !copied) return copied;
+  }
   for (const FileOwner::File file : files) {
     if (auto locked = lock(file); !locked) return locked;
     // The user may have written a default name, which the other nodes must then avoid too.
@@ -149,6 +173,17 @@ Result<> FileClaims::claim_all(const std::vector<FileOwner::File>& files) {
                 written.error().text);
   }
   return {};
+}
+
+Result<> FileClaims::copy_from_replica(const FileOwners& others, FileOwner::File file) {
+  const Claim& claim = claims_[file];
+  const std::string from = join_path(options_.dir, claim.usual), to = join_path(options_.dir, claim.name);
+  const bool is_new = claim.is_chosen() && self_.names[file].empty() && !fs_.exists(to);
+  if (!is_new || !belongs_to_replica(self_, others, file, claim.usual) || !fs_.exists(from)) return {};
+  log::warning("This node starts with a copy of {}, because its replica has started first and found that data.",
+               claim.usual);
+  const auto copied = copy_durably(fs_, from, to);
+  return copied ? copied : fail("Can't copy {} to {}: {}", from, to, copied.error().text);
 }
 
 Result<> FileClaims::lock(FileOwner::File file) {

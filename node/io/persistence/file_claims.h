@@ -52,6 +52,7 @@ class FileClaims {
   FileOwners choose_names(std::string_view stored);
   void identify(FileOwners& owners);
   Result<> claim_all(const std::vector<FileOwner::File>& files);
+  Result<> copy_from_replica(const FileOwners& others, FileOwner::File file);
   Result<> lock(FileOwner::File file);
   std::string path_to_lock(FileOwner::File file, const std::string& name) const;
 
