@@ -1,6 +1,7 @@
 #include "node/collections/stream_group.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "common/base/assert.h"
@@ -57,7 +58,9 @@ const StreamConsumer* StreamGroup::find_consumer(std::string_view name) const {
 }
 
 StreamConsumer* StreamGroup::find_consumer(std::string_view name) {
-  return const_cast<StreamConsumer*>(std::as_const(*this).find_consumer(name));
+  const StreamConsumer* found = std::as_const(*this).find_consumer(name);
+  if (found != nullptr) record_old(*found);  // The caller may change its times.
+  return const_cast<StreamConsumer*>(found);
 }
 
 StreamConsumer& StreamGroup::unnamed() {
@@ -68,9 +71,11 @@ StreamConsumer& StreamGroup::unnamed() {
 StreamConsumer& StreamGroup::create_consumer(std::string_view name, int64_t now_ms) {
   if (name.empty() && consumer_count() < consumers_.size()) {
     StreamConsumer& nobody = *consumers_.begin()->second;
+    record_old(nobody);
     nobody.seen_ms = now_ms;
     return nobody;
   }
+  if (changes_) changes_->steps.emplace_back(Changes::OldConsumer{.name = std::string(name)});
   auto made = std::make_unique<StreamConsumer>();
   made->name = name;
   made->seen_ms = now_ms;
@@ -98,11 +103,13 @@ size_t StreamGroup::delete_consumer(StreamConsumer& consumer) {
       return true;
     });
     for (const StreamId id : owned) acknowledge(id);
+    record_old(consumer);
     consumer.seen_ms = 0;
     consumer.active_ms = StreamConsumer::kNever;
     return had;
   }
   for (auto at = consumer.pending.first(); at; at.next()) erase_pending(pending_.find(at.id()));
+  record_old(consumer);
   consumer_bytes_ -= consumer_bytes(consumer);
   by_number_[consumer.number] = nullptr;
   free_numbers_.push_back(consumer.number);
@@ -118,6 +125,7 @@ void StreamGroup::change_list(StreamConsumer& consumer, Change&& change) {
 }
 
 void StreamGroup::assign(StreamId id, StreamConsumer& consumer, int64_t delivered_ms, uint64_t deliveries) {
+  record_old(id);
   const PendingEntry fresh{.delivered_ms = delivered_ms,
                            .deliveries = std::min(deliveries, PendingEntry::kMaxDeliveries),
                            .consumer = consumer.number,
@@ -139,6 +147,7 @@ void StreamGroup::assign(StreamId id, StreamConsumer& consumer, int64_t delivere
 }
 
 void StreamGroup::redeliver(StreamId id, int64_t delivered_ms, uint64_t deliveries) {
+  record_old(id);
   const auto place = pending_.find(id);
   forget_delivery(place);
   PendingEntry& known = pending_.edit(place);
@@ -159,11 +168,46 @@ bool StreamGroup::acknowledge(StreamId id) {
 }
 
 void StreamGroup::erase_pending(const Pending::Cursor& place) {
+  record_old(place.id());
   forget_delivery(place);
   pending_.erase(place);
   if (!pending_.empty()) return;
   by_delivery_.reset();
   earliest_ms_ = INT64_MAX;
+}
+
+// --- Undoing ---
+
+void StreamGroup::record_old(const StreamConsumer& consumer) {
+  if (changes_)
+    changes_->steps.emplace_back(Changes::OldConsumer{consumer.name, true, consumer.seen_ms, consumer.active_ms});
+}
+
+void StreamGroup::record_old(StreamId id) {
+  if (!changes_) return;
+  const auto place = pending_.find(id);
+  changes_->steps.emplace_back(Changes::OldEntry{id, place ? std::optional(*place) : std::nullopt});
+}
+
+// A deleted consumer gets its number back, because the free numbers are a stack.
+void StreamGroup::undo(const Changes& changes) {
+  for (const auto& step : changes.steps | std::views::reverse) {
+    if (const auto* old = std::get_if<Changes::OldConsumer>(&step)) {
+      const auto found = consumers_.find(old->name);
+      StreamConsumer& known = found != consumers_.end() ? *found->second : create_consumer(old->name, 0);
+      known.seen_ms = old->seen_ms;
+      known.active_ms = old->active_ms;
+      if (!old->existed) delete_consumer(known);
+    } else if (const auto& [id, entry] = std::get<Changes::OldEntry>(step); entry) {
+      const uint32_t turns = std::exchange(turns_, uint32_t{entry->turn});
+      assign(id, *by_number_[entry->consumer], entry->delivered_ms, entry->deliveries);
+      turns_ = turns;
+    } else {
+      acknowledge(id);
+    }
+  }
+  last_id = changes.last_id;
+  entries_read = changes.entries_read;
 }
 
 // --- The order of delivery ---
@@ -234,6 +278,7 @@ std::vector<StreamId> StreamGroup::delivered_until(int64_t until_ms, uint64_t mo
       at = by_delivery_->find(delivery);
       at.next();
     } else {
+      record_old(place.id());
       unindex_entry(place);
       pending_.edit(place).unclaimable = 1;
       at = by_delivery_->lower_bound(delivery);

@@ -19,6 +19,7 @@
 #include <queue>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "node/collections/stream_id_map.h"
@@ -121,6 +122,29 @@ class StreamGroup {
   // Makes all pending entries claimable again.
   void reset_delivery_index();
 
+  // What one edit has changed, for the undo log. Copying the group instead would take time for each of its consumers.
+  struct Changes {
+    struct OldConsumer {
+      std::string name;
+      bool existed = false;
+      int64_t seen_ms = 0, active_ms = 0;
+    };
+    struct OldEntry {
+      StreamId id;
+      std::optional<PendingEntry> pending;
+    };
+    std::string group;
+    StreamId last_id;
+    int64_t entries_read = kUnknown;
+    std::vector<std::variant<OldConsumer, OldEntry>> steps;
+  };
+  void record_changes(std::string_view name) {
+    changes_ = std::make_unique<Changes>(std::string(name), last_id, entries_read);
+  }
+  bool records_changes() const { return changes_ != nullptr; }
+  std::unique_ptr<Changes> take_changes() { return std::move(changes_); }
+  void undo(const Changes& changes);
+
   // Does a step of Object::compact() for the group's blocks, except names too long to lie within their string objects.
   // Does not change `cursor.part`.
   bool compact(CompactionCursor& cursor, Compaction& work);
@@ -139,6 +163,8 @@ class StreamGroup {
   void index_entry(const Pending::Cursor& place);
   void unindex_entry(const Pending::Cursor& place);
   void index_successor(Pending::Cursor place);
+  void record_old(const StreamConsumer& consumer);
+  void record_old(StreamId id);
   void erase_pending(const Pending::Cursor& place);
 
   template <class Change>
@@ -152,6 +178,7 @@ class StreamGroup {
   size_t consumer_bytes_ = 0;
   size_t released_ = 0;
   std::unique_ptr<DeliveryIndex> by_delivery_;  // null: not built
+  std::unique_ptr<Changes> changes_;            // null unless they are being recorded
   int64_t earliest_ms_ = INT64_MAX;             // of all deliveries since nothing was pending
   uint32_t turns_ = 0;                          // wraps around, which can only misorder deliveries with equal times
 };

@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/memory/allocation.h"
 #include "common/memory/prefetch.h"
+#include "node/keyspace/undo_log.h"
 
 namespace holdfast::node {
 
@@ -23,7 +24,7 @@ size_t name_bytes(std::string_view name) {
 
 StreamObject::StreamObject() : bytes_(allocation_size(sizeof(StreamObject))) {}
 
-StreamObject::StreamObject(const StreamObject& other)
+StreamObject::StreamObject(const StreamObject& other, WithoutGroups)
     : Object(other),
       length_(other.length_),
       last_id_(other.last_id_),
@@ -34,12 +35,15 @@ StreamObject::StreamObject(const StreamObject& other)
       first_id_(other.first_id_),
       max_deleted_id_(other.max_deleted_id_) {
   bytes_ = bytes_ - other.nodes_.memory_bytes() + nodes_.memory_bytes();
+  other.tail_ = nullptr;
+}
+
+StreamObject::StreamObject(const StreamObject& other) : StreamObject(other, WithoutGroups()) {
   for (const auto& [name, group] : other.groups_) {
     const auto copy = groups_.emplace(name, std::make_unique<StreamGroup>(*group)).first;
     bytes_ = bytes_ - group->memory_bytes() + copy->second->memory_bytes();
   }
   if (other.producers_ != nullptr) producers_ = std::make_unique<StreamProducers>(*other.producers_);
-  other.tail_ = nullptr;
 }
 
 void StreamObject::report_to(const memory::CloneAccount& account) {
@@ -152,9 +156,52 @@ StreamId StreamObject::last_live_id() const {
   return live.id();
 }
 
+// --- Undoing ---
+
+void StreamObject::keep_entries() {
+  UndoLog::Change* const change = UndoLog::Change::of(this);
+  if (change == nullptr || !change->is_first_save()) return;
+  change->keep_inverse([saved = StreamObject(*this, WithoutGroups())](Object& stream) mutable {
+    static_cast<StreamObject&>(stream).restore_entries(saved);
+  });
+}
+
+void StreamObject::keep_changes_of(StreamGroup& group) {
+  auto recorded = group.take_changes();
+  UndoLog::Change* const change = UndoLog::Change::of(this);
+  if (change == nullptr) return;
+  change->keep_inverse([changes = std::move(recorded)](Object& stream) {
+    static_cast<StreamObject&>(stream).edit_group(changes->group)->undo(*changes);
+  });
+}
+
+void StreamObject::keep_whole() const {
+  if (UndoLog::Change* change = UndoLog::Change::of(this)) change->keep_whole();
+}
+
+size_t StreamObject::entry_bytes() const {
+  size_t bytes = nodes_.memory_bytes();
+  for (auto at = nodes_.first(); at; at.next()) bytes += (*at)->memory_bytes();
+  return bytes;
+}
+
+void StreamObject::restore_entries(StreamObject& saved) {
+  bytes_ = bytes_ - entry_bytes() + saved.entry_bytes();
+  std::destroy_at(&nodes_);
+  std::construct_at(&nodes_, std::move(saved.nodes_));
+  tail_ = nullptr;
+  length_ = saved.length_;
+  head_live_ = saved.head_live_;
+  entries_added_ = saved.entries_added_;
+  first_id_ = saved.first_id_;
+  last_id_ = saved.last_id_;
+  max_deleted_id_ = saved.max_deleted_id_;
+}
+
 // --- Entries ---
 
 void StreamObject::set_last_id(StreamId id) {
+  keep_entries();
   // The IDs of deleted entries can now be used again, and those that are still pending become claimable.
   if (id < last_id_) {
     for (const auto& [name, group] : groups_) edit_group(name)->reset_delivery_index();
@@ -164,6 +211,7 @@ void StreamObject::set_last_id(StreamId id) {
 
 void StreamObject::append(StreamId id, Fields fields, const Limits& limits) {
   HOLDFAST_ASSERT(id > last_id_ && fields.size() >= 2);
+  keep_entries();
   const size_t text = StreamNode::text_bytes(fields);
   const uint64_t most =
       limits.node_bytes == 0 ? StreamNode::kMaxBytes : std::min<uint64_t>(limits.node_bytes, StreamNode::kMaxBytes);
@@ -212,6 +260,7 @@ bool StreamObject::erase(StreamId id) {
 }
 
 bool StreamObject::trim_entry(StreamId id) {
+  keep_entries();
   const Nodes::Cursor place = nodes_.last_up_to(id);
   if (!place) return false;
   StreamNode::Entry entry = (*place)->first();
@@ -227,6 +276,7 @@ bool StreamObject::trim_entry(StreamId id) {
 }
 
 size_t StreamObject::trim(const Trim& rule) {
+  keep_entries();
   size_t gone = 0;
   while (!rule.keep || length_ > *rule.keep) {
     if (rule.keep && rule.whole_blocks && length_ < *rule.keep + head_live_) break;
@@ -291,12 +341,14 @@ const StreamGroup* StreamObject::find_group(std::string_view name) const {
 
 StreamObject::GroupEdit StreamObject::edit_group(std::string_view name) {
   const auto found = groups_.find(name);
+  if (found != groups_.end() && UndoLog::Change::of(this) != nullptr) found->second->record_changes(name);
   return {*this, found == groups_.end() ? nullptr : found->second.get()};
 }
 
 bool StreamObject::create_group(std::string_view name, StreamId last_id, int64_t entries_read) {
-  const auto [place, fresh] = groups_.try_emplace(std::string(name));
-  if (!fresh) return false;
+  if (groups_.contains(name)) return false;
+  keep_whole();
+  const auto place = groups_.try_emplace(std::string(name)).first;
   place->second = std::make_unique<StreamGroup>();
   place->second->last_id = last_id;
   place->second->entries_read = entries_read;
@@ -307,6 +359,7 @@ bool StreamObject::create_group(std::string_view name, StreamId last_id, int64_t
 bool StreamObject::erase_group(std::string_view name) {
   const auto found = groups_.find(name);
   if (found == groups_.end()) return false;
+  keep_whole();
   bytes_ -= name_bytes(name) + found->second->memory_bytes();
   groups_.erase(found);
   return true;

@@ -57,6 +57,7 @@ class StreamObject final : public Object {
   size_t effort() const override;
   std::unique_ptr<Object> clone() const override { return std::make_unique<StreamObject>(*this); }
   void report_to(const memory::CloneAccount& account) override;
+  bool restores_parts() const override { return true; }
   Object* relocate(Compaction& work) override;
   bool compact(CompactionCursor& cursor, Compaction& work) override;
   bool prefetch(unsigned step) const override;  // the end of the last block
@@ -68,6 +69,7 @@ class StreamObject final : public Object {
   StreamId max_deleted_id() const { return max_deleted_id_; }  // the greatest ID ever deleted by erase()
   uint64_t entries_added() const { return entries_added_; }    // since the stream was created
   void set_last_id(StreamId id);
+  // A change of a stream in the keyspace must call set_last_id() before these two.
   void set_max_deleted_id(StreamId id) { max_deleted_id_ = id; }
   void set_entries_added(uint64_t entries) { entries_added_ = entries; }
 
@@ -101,7 +103,9 @@ class StreamObject final : public Object {
     GroupEdit(StreamObject& stream, StreamGroup* group)
         : stream_(stream), group_(group), before_(group == nullptr ? 0 : group->memory_bytes()) {}
     ~GroupEdit() {
-      if (group_ != nullptr) stream_.bytes_ = stream_.bytes_ - before_ + group_->memory_bytes();
+      if (group_ == nullptr) return;
+      stream_.bytes_ = stream_.bytes_ - before_ + group_->memory_bytes();
+      if (group_->records_changes()) stream_.keep_changes_of(*group_);
     }
     GroupEdit(const GroupEdit&) = delete;
     GroupEdit& operator=(const GroupEdit&) = delete;
@@ -124,6 +128,7 @@ class StreamObject final : public Object {
   // Calls change(StreamProducers&), which has these limits if it is new, and updates the memory count.
   template <class Change>
   void change_producers(const ProducerMemory& limits, Change&& change) {
+    keep_whole();
     if (producers_ == nullptr) {
       producers_ = std::make_unique<StreamProducers>(limits);
     } else {
@@ -164,6 +169,15 @@ class StreamObject final : public Object {
 
  private:
   friend class StreamRange;
+  struct WithoutGroups {};
+  // Copies neither groups nor producers, although its memory count includes them.
+  StreamObject(const StreamObject& other, WithoutGroups);
+  // These record what a change is about to overwrite, if there is an undo log.
+  void keep_entries();
+  void keep_changes_of(StreamGroup& group);
+  void keep_whole() const;
+  void restore_entries(StreamObject& saved);
+  size_t entry_bytes() const;
   StreamNode& writable(const Nodes::Cursor& place);
   // Calls `change` with a block and updates the memory count.
   template <class Change>

@@ -135,6 +135,7 @@ std::string_view RunningScript::call(Words words, int protocol) {
     refused = whole->refusal();
   }
   if (refused) {
+    fail_transaction_for_memory(call_, *refused);
     caller_.reply().error(*refused);
   } else {
     if (command->spec->has(command::kNoScript)) inherit_write_offsets(caller_, call_.session);
@@ -170,6 +171,11 @@ const char* RunningScript::propagation_refusal() const {
 }
 
 void RunningScript::log(LogLevel level, std::string_view text) { log_script_line(level, text); }
+
+void fail_transaction_for_memory(const Call& script, const std::string& refusal) {
+  AtomicUnit* const transaction = script.in_exec ? AtomicUnit::of(script) : nullptr;
+  if (transaction != nullptr && refusal.starts_with("OOM")) transaction->refuse(refusal);
+}
 
 void log_script_line(scripting::Commands::LogLevel level, std::string_view text) {
   using LogLevel = scripting::Commands::LogLevel;

@@ -71,6 +71,9 @@ class RunningScript final : public scripting::Commands {
   std::string last_error_;  // the last command's reply without its line end, if it was one
 };
 
+// A script that a full node refuses must not leave the rest of its transaction done, which may have popped the script's input.
+void fail_transaction_for_memory(const Call& script, const std::string& refusal);
+
 // Writes a line that a script or a library logs.
 void log_script_line(scripting::Commands::LogLevel level, std::string_view text);
 

@@ -219,6 +219,24 @@ void UndoLog::Change::keep_part(std::string_view bytes, int64_t number, bool exi
   keep({}, bytes, number, existed);
 }
 
+void UndoLog::Change::keep_inverse(std::move_only_function<void(Object&)> inverse) {
+  if (!log_->make_room(0)) return;
+  log_->add_action([&keys = log_->keys_, db = db_, &key = *log_->steps_[key_step_].entry,
+                    restore = std::move(inverse)](bool undoes) mutable {
+    if (!undoes) return;
+    keys.change_object(db, keys.table(db).locate(key.key()), [&](Object& object) {
+      restore(object);
+      return size_t{1};
+    });
+  });
+}
+
+bool UndoLog::Change::is_first_save() {
+  if (!log_->recording() || log_->is_restored(~db_, entry_->key())) return false;
+  log_->set_restored(~db_, entry_->key(), true);
+  return true;
+}
+
 void UndoLog::Change::keep_whole() {
   owner_ = nullptr;
   log_->keep_copy(db_, entry_->key(), entry_);

@@ -71,6 +71,10 @@ class UndoLog final : private KeyspaceObserver {
     }
     // Records a part without a name. Only the object knows what `number` means.
     void keep_part(std::string_view bytes, int64_t number, bool existed);
+    // Records a part as the function that restores it.
+    void keep_inverse(std::move_only_function<void(Object&)> inverse);
+    // Returns true only the first time for this key, so that a part which is saved as a whole is saved only once.
+    bool is_first_save();
     // Clones the object instead, before a change that has no cheap inverse.
     void keep_whole();
 
@@ -121,6 +125,7 @@ class UndoLog final : private KeyspaceObserver {
   std::deque<Step> steps_;
   std::vector<Action> actions_;
   // Some of the keys whose whole value a step restores, with their database. Their further changes need no step.
+  // A key for which is_first_save() has been called has the complement of its database.
   Dict restored_;
   size_t bytes_ = 0, checked_bytes_ = 0;
   int64_t changes_ = 0;  // The keyspace's count at the beginning.

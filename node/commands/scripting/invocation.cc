@@ -43,7 +43,10 @@ void run_program(Call& call, scripting::Interpreter& interpreter, const scriptin
   const scripting::ScriptFlags& flags = program.flags;
   if (call.origin == Origin::client) {
     const auto refused = call.node.admission().refusal_to_start(call.request, flags, read_only);
-    if (refused) return call.reply.error(*refused);
+    if (refused) {
+      fail_transaction_for_memory(call, *refused);
+      return call.reply.error(*refused);
+    }
   }
   call.no_propagation();  // its commands tell what they do
   const auto words = call.args.subspan(3);

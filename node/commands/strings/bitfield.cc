@@ -119,10 +119,9 @@ void answer(Call& call, const FieldResult& result) {
 void bitfield_generic(Call& call, bool read_only) {
   std::vector<FieldOperation> operations;
   if (!parse_operations(call, operations)) return;
-  uint64_t begin = UINT64_MAX, end = 0;  // of the bytes that are written
+  uint64_t end = 0;  // bytes needed by the writes
   for (const auto& operation : operations) {
     if (operation.kind == FieldOperation::Kind::get) continue;
-    begin = std::min<uint64_t>(begin, operation.offset / 8);
     end = std::max(end, (operation.offset + operation.type.bits - 1) / 8 + 1);
   }
   const bool writes = end > 0;
@@ -165,7 +164,12 @@ void bitfield_generic(Call& call, bool read_only) {
     apply(fresh);
     call.keys.set(call.db(), call.args[1], Value::changed_string(std::move(fresh)));
   } else {
-    call.keys.change_bytes(call.db(), *entry, apply, begin, end - begin);
+    // The fields may lie far apart, so the undo log gets each one by itself.
+    if (UndoLog& log = call.keys.undo_log(); log.can_undo()) {
+      for (const auto& operation : operations)
+        log.before_edit(call.db(), *entry, operation.offset / 8, operation.type.bits / 8 + 2);
+    }
+    call.keys.change_bytes(call.db(), *entry, apply, 0, 0);
   }
   call.notify(kNotifyString, "setbit", call.args[1]);
   if (changes > 1) call.keys.add_dirty(changes - 1);

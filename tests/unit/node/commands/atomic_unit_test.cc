@@ -81,6 +81,55 @@ TEST_F(AtomicUnitTest, RandomTransactionsLeaveNoTrace) {
   }
 }
 
+TEST_F(AtomicUnitTest, RandomChangesOfConsumerGroupsLeaveNoTrace) {
+  static constexpr const char* kForms[] = {"XADD x 1-* f v",
+                                           "XADD x MAXLEN 30 DELREF 1-* f v",
+                                           "XADD x IDMP p {1} * f v",
+                                           "XDEL x 1-{1}",
+                                           "XREADGROUP GROUP g c{0} COUNT 3 STREAMS x >",
+                                           "XREADGROUP GROUP g c{0} STREAMS x 0",
+                                           "XREADGROUP GROUP g c{0} COUNT 2 CLAIM 0 STREAMS x >",
+                                           "XACK x g 1-{1}",
+                                           "XACKDEL x g IDS 1 1-{1}",
+                                           "XCLAIM x g c{0} 0 1-{1} FORCE",
+                                           "XAUTOCLAIM x g c{0} 0 0 COUNT 2",
+                                           "XNACK x g FAIL IDS 1 1-{1}",
+                                           "XGROUP DELCONSUMER x g c{0}",
+                                           "XGROUP CREATECONSUMER x g c{0}",
+                                           "XGROUP SETID x g 1-{1}",
+                                           "XGROUP CREATE x h{0} 0",
+                                           "XGROUP DESTROY x h{0}",
+                                           "XSETID x 1-{1} ENTRIESADDED 900",
+                                           "XTRIM x MAXLEN {1}"};
+  const auto draw = [&] {
+    return fmt::format(fmt::runtime(kForms[random.below(std::size(kForms))]), random.below(4), random.below(30));
+  };
+  for (int round = 0; round < 600; ++round) {
+    if (round % 5 == 0) {
+      run("DEL x");
+      for (int i = 0; i < 20; ++i) run("XADD x 1-* f v");
+      run("XGROUP CREATE x g 0");
+    }
+    for (int i = 0; i < 10; ++i) run(draw());
+    Lines commands(1 + random.below(8));
+    for (std::string& command : commands) command = draw();
+    const auto state = [&] { return dataset() + run("XINFO STREAM x FULL COUNT 0"); };
+    clock.advance(Millis(1));
+    const std::string before = state();
+    ASSERT_TRUE(is_undone(commands));
+    ASSERT_EQ(state(), before) << fmt::format("{}", fmt::join(commands, "; "));
+  }
+}
+
+TEST_F(AtomicUnitTest, AScriptThatAFullNodeRefusesUndoesItsTransaction) {
+  run("RPUSH jobs job");
+  process.measure = [] { return 2000; };
+  config.max_memory_bytes = 1000;
+  node.configure(config);
+  EXPECT_TRUE(transaction({"LPOP jobs", "EVAL \"return redis.call('RPUSH', 'done', 1)\" 0"}).starts_with("-EXECABORT"));
+  EXPECT_EQ(run("LLEN jobs"), ":1|");
+}
+
 TEST_F(AtomicUnitTest, AListThatShrinksToAPackedValueGetsItsElementsBack) {
   for (const std::string repacks : {"EXPIRE list 100", "RENAME list other", "MOVE list 1"}) {
     run("DEL list");
@@ -106,9 +155,9 @@ TEST_F(AtomicUnitTest, AnEditOfALargeValueRecordsOnlyThatEdit) {
   run("BF.RESERVE b 0.01 1000000");
   UndoLog& log = node.keys().undo_log();
   log.begin([](size_t) { return true; });
-  for (const char* command :
-       {"HSET h 0 x", "SPOP s", "ZINCRBY z 1 1", "LMOVE l l LEFT RIGHT", "LTRIM l 0 -3", "APPEND string x",
-        "SETBIT string 9 1", "BF.ADD b x", "EXPIRE h 9", "RENAME z y", "DEL s", "SET l x", "FLUSHALL"}) {
+  for (const char* command : {"HSET h 0 x", "SPOP s", "ZINCRBY z 1 1", "LMOVE l l LEFT RIGHT", "LTRIM l 0 -3",
+                              "APPEND string x", "SETBIT string 9 1", "BITFIELD string SET u8 0 1 SET u8 7000000 1",
+                              "BF.ADD b x", "EXPIRE h 9", "RENAME z y", "DEL s", "SET l x", "FLUSHALL"}) {
     EXPECT_FALSE(run(command).starts_with('-')) << command;
   }
   EXPECT_LT(log.memory_bytes(), 4000U);
