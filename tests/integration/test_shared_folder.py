@@ -61,7 +61,9 @@ def test_a_new_node_leaves_the_files_of_a_stopped_one_alone(space):
     first = start(space, free_port(), "a.conf", "--appendonly", "yes")
     first.cli("SET", "key", "first")
     first.stop()
-    new = start(space, free_port(), "b.conf", "--appendonly", "yes")
+    refused = subprocess.run([space.binary("node"), "--port", str(free_port())], cwd=first.folder, capture_output=True, text=True, timeout=60)
+    assert refused.returncode == 1 and "If this is the same node, delete" in refused.stdout + refused.stderr
+    new = start(space, free_port(), "b.conf", "--appendonly", "yes", "--replicaof", "127.0.0.1", free_port())
     assert value_of(new) == "" and "dump.rdb belongs to another node in this directory" in new.log()
     new.stop()
     assert value_of(start(space, first.port, "a.conf")) == "first"

@@ -122,6 +122,7 @@ void FileClaims::identify(FileOwners& owners) {
     });
   }
   const auto own = find_own_entry(owners, self_, local_primary_port(options_));
+  is_new_ = !own;
   if (!own) return;
   for (const FileOwner::File file : kClaimedFiles) {
     const std::string& name = owners[*own].names[file];
@@ -155,7 +156,7 @@ Result<> FileClaims::claim_all(const std::vector<FileOwner::File>& files) {
   const bool starts = !identified_;
   FileOwners owners = choose_names(*stored);
   for (const FileOwner::File file : {FileOwner::rdb, FileOwner::aof}) {
-    if (auto copied = starts ? copy_from_replica(owners, file) : Result<>(); !copied) return copied;
+    if (auto begun = starts && is_new_ ? begin_beside(owners, file) : Result<>(); !begun) return begun;
   }
   for (const FileOwner::File file : files) {
     if (auto locked = lock(file); !locked) return locked;
@@ -175,11 +176,19 @@ Result<> FileClaims::claim_all(const std::vector<FileOwner::File>& files) {
   return {};
 }
 
-Result<> FileClaims::copy_from_replica(const FileOwners& others, FileOwner::File file) {
+// A new node must not start empty beside data that may be its own.
+Result<> FileClaims::begin_beside(const FileOwners& others, FileOwner::File file) {
   const Claim& claim = claims_[file];
   const std::string from = join_path(options_.dir, claim.usual), to = join_path(options_.dir, claim.name);
-  const bool is_new = claim.is_chosen() && self_.names[file].empty() && !fs_.exists(to);
-  if (!is_new || !belongs_to_replica(self_, others, file, claim.usual) || !fs_.exists(from)) return {};
+  if (!claim.is_chosen() || fs_.exists(to) || !fs_.exists(from)) return {};
+  if (!belongs_to_replica(self_, others, file, claim.usual)) {
+    const bool would_load = file == FileOwner::rdb || options_.appendonly;
+    if (!would_load || options_.replicaof || others.size() != 1 || others[0].running) return {};
+    return fail(
+        "{} belongs to a node with another config file and port ({}), which is not running. If this is the same node, delete "
+        "{}. If it is a new one, start the other first, or give this one a `dir` or `{}` of its own",
+        from, others[0].port, join_path(options_.dir, kOwnersFile), claim.option);
+  }
   log::warning("This node starts with a copy of {}, because its replica has started first and found that data.",
                claim.usual);
   const auto copied = copy_durably(fs_, from, to);

@@ -52,7 +52,7 @@ class FileClaims {
   FileOwners choose_names(std::string_view stored);
   void identify(FileOwners& owners);
   Result<> claim_all(const std::vector<FileOwner::File>& files);
-  Result<> copy_from_replica(const FileOwners& others, FileOwner::File file);
+  Result<> begin_beside(const FileOwners& others, FileOwner::File file);
   Result<> lock(FileOwner::File file);
   std::string path_to_lock(FileOwner::File file, const std::string& name) const;
 
@@ -60,6 +60,7 @@ class FileClaims {
   NodeOptions& options_;
   FileOwner self_;
   bool identified_ = false;
+  bool is_new_ = false;  // The directory had no entry for this node when it started.
   std::array<Claim, FileOwner::kFileCount> claims_;
   std::vector<std::unique_ptr<NameLock>> old_;
 };
