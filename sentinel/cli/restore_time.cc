@@ -162,7 +162,9 @@ Result<std::optional<Second>> parse_restore_time(std::string_view text, Second n
         "'{}' is not a time. --at takes '2027-01-03 09:41 +01:00', the output of date, '10 minutes ago', @1798965660 or latest.",
         printable(text));
   }
-  const std::string zone(trim(rest));
+  std::string zone(trim(rest));
+  // Go prints the zone's abbreviation after its offset.
+  if (glob_match("[+\\-][0-9][0-9][0-9][0-9] [A-Z]*", zone) && zone.rfind(' ') == 5) zone.resize(5);
   if (const auto offset = read_offset(zone)) return *shown - *offset;
   // The server log has Redis's format, which is in local time and has no zone.
   const bool is_logged = glob_match("?? ??? ???? ??:??:??*", text);

@@ -47,10 +47,11 @@ class CliRestoreTime : public testing::Test {
 
 TEST_F(CliRestoreTime, ReadsWhatPeopleType) {
   expect_time(kWinter, {"2027-01-03 09:41 +01:00", "2027-01-03T08:41:00Z", "2027-01-03t08:41z", "2027-1-3 8:41 utc",
-                        "@1798965660", "2027-01-03 09:41:00 +0100", "2027-01-03 09:41:00.987+01",
-                        "2027-01-03 09:41 UTC+1", " 2027-01-03  14:11 +0530 ", "2027-01-02 23:11 -09:30",
-                        "3 January 2027 8:41 am GMT", "2027-01-03 03:41 America/New_York", "2027-01-03 0:41 us/pacific",
-                        "2027-01-03 08:41 Etc/UTC", "125 minutes ago", "2h5m ago", "7500 seconds ago"});
+                        "@1798965660", "2027-01-03 09:41:00 +0100", "2027-01-03 09:41:00.5 +0100 CET",
+                        "2027-01-03 09:41:00.987+01", "2027-01-03 09:41 UTC+1", " 2027-01-03  14:11 +0530 ",
+                        "2027-01-02 23:11 -09:30", "3 January 2027 8:41 am GMT", "2027-01-03 03:41 America/New_York",
+                        "2027-01-03 0:41 us/pacific", "2027-01-03 08:41 Etc/UTC", "125 minutes ago", "2h5m ago",
+                        "7500 seconds ago"});
   expect_time(kTyped - 5400, {"1.5 hours ago"});
   expect_time(kTyped - 8 * archive::Second{86'400}, {"1 week 1 day ago"});
   expect_time(kSummer, {"2027-07-03 10:41 Europe/Berlin", "2027-07-03 10:41 CEST", "2027-07-03 04:41 EDT"});
