@@ -687,6 +687,7 @@ EntryPtr Keyspace::release(int db, const Dict::Place& place) {
 void Keyspace::retire(int db, EntryPtr entry, Free how) {
   if (undo_ != nullptr && undo_->needs(db, *entry))
     return undo_->keep_removed(db, std::move(entry), how == Free::lazily);
+  if (undo_ != nullptr) undo_->note_removed(db, entry->key());
   dispose(std::move(entry), how);
 }
 

@@ -105,7 +105,8 @@ bool UndoLog::is_restored(int db, std::string_view key) const {
 }
 
 void UndoLog::set_restored(int db, std::string_view key, bool restored) {
-  if (const Dict::Place place = restored_.locate(key); place.entry != nullptr) restored_.release(place);
+  if (const Dict::Place place = restored_.locate(key); place.entry != nullptr)
+    bytes_ -= restored_.release(place)->memory_bytes();
   if (restored)
     bytes_ += restored_.insert(restored_.hash(key), key, Value::integer(db), Entry::kNoExpiry).memory_bytes();
 }
@@ -140,6 +141,13 @@ void UndoLog::keep_copy(int db, std::string_view key, const Entry* entry) {
 void UndoLog::keep_removed(int db, EntryPtr entry, bool frees_lazily) {
   set_restored(db, entry->key(), true);
   steps_.push_back({std::move(entry), static_cast<uint32_t>(db), Kind::value, frees_lazily});
+}
+
+// A deleted key is seldom used again, and remembering it would take more memory than its deletion has freed.
+void UndoLog::note_removed(int db, std::string_view key) {
+  const bool was_just_copied =
+      !steps_.empty() && steps_.back().kind == Kind::value && steps_.back().entry->has_key(key);
+  if (was_just_copied && restored_.size() > 0) set_restored(db, key, false);
 }
 
 void UndoLog::add_action(Action action) {

@@ -37,6 +37,8 @@ class UndoLog final : private KeyspaceObserver {
   // Returns whether the entry must be given to keep_removed() instead of being freed.
   bool needs(int db, const Entry& entry) const { return !is_small(entry) && !is_restored(db, entry.key()); }
   void keep_removed(int db, EntryPtr entry, bool frees_lazily);
+  // A key has been removed, and the log does not need its entry.
+  void note_removed(int db, std::string_view key);
   // The entry is about to get another name, database or expiry.
   void before_move(int db, const Entry& entry, int to_db, std::string_view to);
   // A string is about to be edited in place. It may grow, but keeps its other bytes.

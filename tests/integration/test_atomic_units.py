@@ -134,6 +134,13 @@ def test_a_node_without_any_copy_undoes_a_script_as_often_as_it_is_retried(space
         assert client("EVAL", script("jobs"), 0, 100) == 1
 
 
+def test_a_full_node_runs_a_script_that_deletes_all_of_its_small_keys(space: Workspace, containers: Containers) -> None:
+    node = space.node("node", 'save ""\nenable-debug-command yes\nmaxmemory 75%\n', prefix=containers.prefix)
+    with PlainClient(node.port) as client:
+        assert client("DEBUG POPULATE 330000 key 170") == "OK"
+        assert client("EVAL", "for i = 0, 329999 do redis.call('DEL', 'key:' .. i) end return redis.call('DBSIZE')", 0) == 0
+
+
 def test_a_site_undoes_its_metadata_too(space: Workspace) -> None:
     writes = ["INCR n", "HSET hash a 1 b 2", "HINCRBY hash c 5", "SADD set a", "SREM set b", "RPUSH list a", "LPOP list", "DEL gone",
               "LTRIM long 50 -50", "RENAME long other", "EXPIRE n 1000", "ZADD scores 1 a"]
@@ -149,6 +156,7 @@ def test_a_site_undoes_its_metadata_too(space: Workspace) -> None:
                     before = client("DEBUG DIGEST"), paris.info()["site_metadata_keys"]
                     assert client("EVAL", TOO_LARGE, 0, *writes).endswith("changed nothing.")
                     assert run_transaction(client, [*writes, ("EVAL", TOO_LARGE, 0)]).startswith("EXECABORT")
+                    assert run_transaction(client, [*writes, "EXPIRE n 2000 GT"]).startswith("EXECABORT")
                     assert client("DEBUG DIGEST") == before[0] and paris.info()["site_metadata_keys"] <= before[1]
                     assert not isinstance(run_transaction(client, writes), ReplyError)
         sites.wait_settled()
