@@ -41,7 +41,7 @@ def test_every_line_of_every_program_is_valid(space: Workspace, log_format: str)
         assert (logged[-1]["role"], logged[-1]["pid"]) == (role, process.pid)
         assert all(re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}[+-]\d\d:\d\d", entry["timestamp"]) for entry in logged)
     messages = [entry["message"] for entry in entries(group.primary, log_format)]
-    assert ('end "é\u2028\U0001f600\n\\' if log_format == "json" else "end 'é\u2028\U0001f600 \\") in messages
+    assert ('end "é\u2028\U0001f600 \\' if log_format == "json" else "end 'é\u2028\U0001f600 \\") in messages
     assert r"\xed\xa0\x80 \xc0\x80 \xf4\x90\x80\x80 \xe2\x82" in messages
 
 
