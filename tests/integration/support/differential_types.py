@@ -4,7 +4,7 @@ Expiries, times and ids are given, never taken from a clock; where a server choo
 asked so that either all is chosen or only the shape of the answer is compared (see comparable_types).
 """
 
-from differential import NUMBERS, SMALL, WORDS, Generator
+from differential import NUMBERS, SMALL, Generator
 
 ELEMENTS = ["", "a", "b", "c", "d", "e", "f", "0", "1", "2", "-1", "10", "127", "128", "-128", "4095", "-4096", "32767", "65536",
             "-8388608", "8388608", "2147483648", "-9223372036854775808", "9223372036854775807", "9223372036854775808", "1.5", "007",
