@@ -321,6 +321,7 @@ void Invalidations::end_turn() {
     std::unordered_map<const access::User*, std::pair<Clients, Clients>> by_user;
     for (server::Session* client : all_clients) by_user[client->user.get()].first.push_back(client);
     for (server::Session* heir : all_heirs) by_user[heir->user.get()].second.push_back(heir);
+    // NOLINTNEXTLINE(bugprone-nondeterministic-pointer-iteration-order): Each client belongs to one user.
     for (const auto& [user, sessions] : by_user) {
       const auto& [clients, heirs] = sessions;
       const Keys readable = readable_keys(server_->users.catalog(), user, keys);

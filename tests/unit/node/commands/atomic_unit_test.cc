@@ -123,8 +123,8 @@ TEST_F(AtomicUnitTest, RandomChangesOfConsumerGroupsLeaveNoTrace) {
 
 TEST_F(AtomicUnitTest, AScriptThatAFullNodeRefusesUndoesItsTransaction) {
   run("RPUSH jobs job");
-  process.measure = [] { return 2000; };
-  config.max_memory_bytes = 1000;
+  process.measure = [] { return 200'000'000; };
+  config.max_memory_bytes = 100'000'000;
   node.configure(config);
   EXPECT_TRUE(transaction({"LPOP jobs", "EVAL \"return redis.call('RPUSH', 'done', 1)\" 0"}).starts_with("-EXECABORT"));
   EXPECT_EQ(run("LLEN jobs"), ":1|");
