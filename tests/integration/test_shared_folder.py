@@ -105,7 +105,7 @@ def test_a_default_name_that_the_user_has_written_is_avoided_too(space):
     first = start(space, free_port(), "a.conf", "--dbfilename", "dump.rdb")
     first.cli("SET", "key", "first")
     first.stop()
-    assert value_of(start(space, free_port(), "b.conf")) == ""
+    assert value_of(start(space, free_port(), "b.conf", "--replicaof", "127.0.0.1", free_port())) == ""
 
 
 def test_files_that_are_enabled_at_run_time_get_names_of_their_own(space):
