@@ -23,6 +23,7 @@ def wait_heartbeats(site: Site) -> None:
         poll(lambda: site.info()["site_input_bytes"] > received, 30, "a packet arrives")
 
 
+@pytest.mark.timing  # A peer that gets no CPU time looks silent, which the primary announces to its replicas.
 def test_an_idle_replica_that_stops_before_its_primary_needs_no_full_sync(space: Workspace) -> None:
     with Sites(space, NO_PINGS, paris="pair", virginia="node") as sites:
         paris, _ = sites.start()
