@@ -82,7 +82,8 @@ class Episodes:
 def reply_to(client: Bare, one: Call, requests: list[list]) -> tuple:
     replies = pipelined(client, requests)
     if len(replies) == 3:
-        replies = [replies[1]] if replies[1][0] == "-" else items(replies[2])
+        # A call may be refused when it is queued, or when it runs, in which case EXEC undoes the transaction and fails.
+        replies = [reply for reply in replies[1:] if reply[0] == "-"] or items(replies[2])
     return comparable_reply(one, replies[0])
 
 
