@@ -86,6 +86,19 @@ def sentinel_options(sentinel, theirs, *mode):
             if name not in theirs.options]
 
 
+def option_tables(node, sentinel, theirs):
+    """An option that a node and a sentinel describe alike has one row, which also says whether the proxy has it."""
+    of_node = {(name, default, description): changeable for name, default, changeable, description in node_options(node, theirs)}
+    of_sentinel, of_proxy = sentinel_options(sentinel, theirs), sentinel_options(sentinel, theirs, "--proxy")
+    shared = [row for row in of_node if row in of_sentinel]
+    return {
+        "shared options": [(*row[:2], of_node[row], "yes" if row in of_proxy else "no", row[2]) for row in shared],
+        "node options": [(*row[:2], of_node[row], row[2]) for row in of_node if row not in shared],
+        "sentinel options": [row for row in of_sentinel if row not in shared],
+        "proxy options": [row for row in of_proxy if row not in shared],
+    }
+
+
 def sentinel_directives(theirs):
     names = re.findall(r'^      \{"([a-z-]+)",', (ROOT / "sentinel/state/sentinel_lines.cc").read_text(), re.M)
     return [(code(name),) for name in sorted(names) if not theirs.has_directive(name)]
@@ -181,9 +194,7 @@ def tables(space):
     """Returns the generated columns of every table, by the table's name."""
     theirs, node, sentinel = Redis(space), space.node("node", 'save ""\n'), space.sentinel("sentinel")
     return {
-        "node options": node_options(node, theirs),
-        "sentinel options": sentinel_options(sentinel, theirs),
-        "proxy options": sentinel_options(sentinel, theirs, "--proxy"),
+        **option_tables(node, sentinel, theirs),
         "sentinel directives": sentinel_directives(theirs),
         **command_tables("node", node, theirs.node),
         **command_tables("sentinel", sentinel, theirs.sentinel),
