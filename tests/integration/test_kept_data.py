@@ -233,6 +233,6 @@ def test_the_guide_brings_keys_back():
                           f"redis-cli replicaof {second.address} 6379; "
                           "until redis-cli info replication | grep master_link_status:up; do sleep 0.1; done")
         assert first.run(login + "redis-cli exists cart:1") == "0\n"
-        for page in ("docs/operating/backups.md", "docs/reference/restoring.md"):
-            follow(page, machines, password=PASSWORD, only=section(page, "Kept data"))
+        page = "docs/operating/backups.md"
+        follow(page, machines, password=PASSWORD, only=section(page, "Kept data"))
         assert second.run(login + "redis-cli mget cart:1 cart:2") == "apples\npears\n"

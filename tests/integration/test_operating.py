@@ -14,11 +14,11 @@ from machine_network import Machines, start_holdfast
 from machines import Machine, available
 
 pytestmark = [pytest.mark.ours, pytest.mark.skipif(available() is not None, reason=str(available()))]
-RESTORING = "docs/reference/restoring.md"
+BACKUPS, CLASSIC = "docs/operating/backups.md", "docs/operating/classic.md"
 
 
 def test_a_new_group_on_three_hosts_can_fail_over():
-    commands = only_block("docs/operating/classic.md", "Setting up").text
+    commands = only_block(CLASSIC, "Setting up").text
     with Machines("db1", "db2", "db3") as machines:
         for machine in machines:
             machine.run(commands.replace("10.0.0.1", machines[0].address))
@@ -34,8 +34,7 @@ def test_a_new_group_on_three_hosts_can_fail_over():
 
 def load_backup(primary: Machine) -> None:
     """Types the guide's commands that replace the data with /srv/backup.rdb."""
-    page = "docs/operating/backups.md"
-    follow(page, [primary], password=PASSWORD, only=[next(block.number for block in blocks(page) if "dataset restore" in block.text)])
+    follow(BACKUPS, [primary], password=PASSWORD, only=[next(block.number for block in blocks(BACKUPS) if "dataset restore" in block.text)])
 
 
 def test_an_hourly_backup_brings_the_data_back():
@@ -44,7 +43,7 @@ def test_an_hourly_backup_brings_the_data_back():
         (machine.root / "etc/holdfast/backup-6379.env").write_text(f"REDISCLI_AUTH='{PASSWORD}'\n")
         login = f"export REDISCLI_AUTH='{PASSWORD}'; "
         machine.run(login + "redis-cli mset cart:1 apples cart:2 pears other 3")
-        follow(RESTORING, [machine], only=section(RESTORING, "Hourly RDB files"))
+        follow(BACKUPS, [machine], only=section(BACKUPS, "Hourly RDB files"))
         machine.run(login + 'redis-cli flushall; cp "$(ls /var/backups/holdfast/6379/*.rdb | tail -n 1)" /srv/backup.rdb')
         load_backup(machine)
         assert machine.run(login + "redis-cli mget cart:1 cart:2 other") == "apples\npears\n3\n"
@@ -57,7 +56,7 @@ def test_replacing_the_primarys_files_restores_the_group():
         replica.run("until redis-cli info replication | grep master_link_status:up; do sleep 0.1; done")
         primary.run("redis-cli set cart apples; redis-cli --rdb /srv/backup.rdb; redis-cli set cart mistake")
         replica.run("until redis-cli get cart | grep mistake; do sleep 0.1; done")
-        follow(RESTORING, machines, places={"the old primary": [primary]}, only=section(RESTORING, "Restoring by replacing files"))
+        follow(CLASSIC, machines, places={"the old primary": [primary]}, only=section(CLASSIC, "Restoring by replacing files"))
         for machine in machines:
             machine.run("until redis-cli get cart | grep apples; do sleep 0.1; done")
 
@@ -72,7 +71,7 @@ def test_a_volume_snapshot_restores_the_recommended_group() -> None:
                 sentinel.sentinel_set("mymaster", "down-after-milliseconds", 10000)
         primary = recommended.wait_complete(members)
         login = f"export REDISCLI_AUTH='{PASSWORD}'; "
-        follow(RESTORING, [primary], only=section(RESTORING, "Hourly RDB files"))  # The service needs no second copy of the password.
+        follow(BACKUPS, [primary], only=section(BACKUPS, "Hourly RDB files"))  # The service needs no second copy of the password.
         assert re.search(r"backup_last_success_ms:[1-9]", primary.run(login + "redis-cli info replication"))
         primary.run(login + """
             redis-cli -e set cart apples
@@ -82,7 +81,7 @@ def test_a_volume_snapshot_restores_the_recommended_group() -> None:
             cp -a /var/lib/holdfast/6379 /mnt/snapshot
             systemctl kill -s CONT holdfast-node@6379
             redis-cli -e set cart mistake""")
-        follow(RESTORING, [primary], password=PASSWORD, only=section(RESTORING, "Volume snapshots"))
+        follow(BACKUPS, [primary], password=PASSWORD, only=section(BACKUPS, "Volume snapshots"))
         load_backup(primary)
         for member in members:
             poll(lambda: member.run(login + "redis-cli get cart", check=False) == "apples\n", 60, "the node has the snapshot's data", 0.2)
