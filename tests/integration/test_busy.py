@@ -1,4 +1,4 @@
-"""A node that runs a slow command is busy, not down, and the rest of the group sits that out (docs/internals/busy.md)."""
+"""A node that runs a slow command is busy, not down, and the rest of the group sits that out (docs/internals/sentinel.md)."""
 
 import contextlib
 import re

@@ -1,4 +1,4 @@
-"""The proxy's end of a trunk, for tests that send a node exactly the segments they choose. See docs/formats/trunk.md."""
+"""The proxy's end of a trunk, for tests that send a node exactly the segments they choose. See common/link/trunk_end.h."""
 
 import collections
 import socket
