@@ -1,4 +1,4 @@
-// The messages by which a sentinel asks a silent node whether it is busy. See docs/internals/busy.md. Pure.
+// The messages by which a sentinel asks a silent node whether it is busy. See docs/internals/sentinel.md. Pure.
 //
 //   SLAVEOF PULSE <sentinel ID> <excused>     +PULSE <stamp> [<progress> <command> [<client>]]
 #pragma once

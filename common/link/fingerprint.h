@@ -1,4 +1,6 @@
-// Recognizes a request that a client sends again, on any connection. Pure. docs/formats/proxy-link.md defines the hash.
+// Recognizes a request that a client sends again, on any connection. Pure.
+//
+// Proxies and nodes of different versions compare fingerprints, so the hash in fingerprint.cc is part of the protocol.
 #pragma once
 
 #include <cstdint>

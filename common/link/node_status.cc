@@ -1,3 +1,5 @@
+// The reply is an array of strings: the state, the replication ID, the former one, the offset, the zone, the tag of the
+// node's cursors, and "caught_up", "behind" or "" for its site. Version 0.5.0 sends only the first five.
 #include "common/link/node_status.h"
 
 #include <algorithm>

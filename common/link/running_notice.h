@@ -1,5 +1,9 @@
 // How a node reports to the proxies which request keeps its executor from serving, and how a proxy then makes the next
-// primary reject that request. Pure. docs/formats/proxy-link.md has the layouts.
+// primary reject that request. Pure.
+//
+// After +OK, a connection that has sent PROXY WATCH receives notices as RESP3 pushes of simple strings:
+//   running|ended|crashed <tag> <position> <milliseconds> [grew]
+// A rejection precedes the replayed notes, as PROXY REJECT <position> (named) or PROXY SUSPECT <position>.
 #pragma once
 
 #include <cstdint>

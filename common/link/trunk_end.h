@@ -1,7 +1,22 @@
 // One end of a trunk, the connection that carries many links as channels. It has the channel table and the windows, and
-// decides whose output goes next. Pure. docs/formats/trunk.md has the layout, and docs/internals/trunks.md the reasons.
+// decides whose output goes next. Pure. See "Trunks" in docs/internals/proxy.md.
 //
 // An end takes everything that arrives, so a channel that is not read stops no other. The windows bound what that costs.
+//
+// The proxy sends PROXY TRUNK 1 as its first command. After +OK, both ends send only segments, and after any other reply
+// each link gets its own connection. A segment begins with two numbers (encoding.h): the channel's ID times 8 plus the
+// kind, and a value.
+//
+//   0 data     `value` bytes follow, at most kSlice, and use up as much of the sender's credit
+//   1 open     the proxy opens the next channel, counting from 1; each end has a credit of kInitialWindow
+//   2 end      the sender has no more data, but still reads
+//   3 reset    the sender has closed the channel; its earlier data is still delivered, and no reset is sent in return
+//   4 credit   the other end may send `value` more bytes, up to a credit of kMaxWindow
+//   5 blocked  the sender has `value` bytes beyond its credit
+//   6 refund   the sender returns `value` bytes of credit that it has not needed
+//
+// An end ignores segments for a channel that it has closed. It closes the trunk if the peer breaks these rules, or exceeds
+// kMaxAccepted or kMaxBacklog.
 #pragma once
 
 #include <boost/unordered/unordered_flat_map.hpp>
@@ -117,7 +132,8 @@ class TrunkEnd {
   // Returns credit and frees memory that the channels have not needed since the last call.
   void tend();
 
-  // --- For another process, which continues on the same connection.
+  // --- For another process, which continues on the same connection. Other releases read this text, so its layout is
+  // part of kTrunkVersion.
   std::string save() const;
   Result<> restore(std::string_view text);  // requires a new end
 

@@ -1,6 +1,12 @@
 // The messages of a link, the connection that carries one client from the proxy to the primary. Pure.
 //
-// docs/formats/proxy-link.md has the layouts, and docs/internals/proxy.md explains the protocol.
+// docs/internals/proxy.md explains the protocol. Frames, notes and receipts are also stored in files, so their layouts are
+// in docs/formats/stream-records.md. The other messages are their struct's members in order, as numbers (encoding.h),
+// except that a link ID is a word and a replication ID is 40 bytes.
+//
+// A link begins with a greeting: PROXY OPEN, RESUME or READ, which may end with certified users (certified_users.h). The
+// node replies +LINKED, followed by any recorded frames and a welcome frame. Otherwise it replies -TRYAGAIN,
+// -REFUSED <reason>, -DENIED if it does not trust the proxy's certified users, or -NOPROTO to make the proxy relay.
 #pragma once
 
 #include <array>
@@ -53,13 +59,22 @@ Result<std::optional<Frame>> take_frame(std::string_view& input);
 // The same for a frame whose payload may be incomplete. Sets `missing_bytes` to the length of the payload's rest.
 Result<std::optional<Frame>> take_frame_start(std::string_view& input, uint64_t& missing_bytes);
 
-// A part of the connection's state, and the command that restores it. An empty command deletes the note.
+// A part of the connection's state, and the command that restores it. An empty command deletes the note. The proxy
+// recognizes subscribers by keys that begin with "s", and clients that use CLIENT TRACKING by the key "j".
+//
+// These commands exist only in notes:
+//   PROXY LOGIN <password> ...   replaces the default user's AUTH; one of up to three passwords must be right
+//   PROXY CERTIFIED <user>       ends the link unless the greeting has named that user and it is enabled
+//   PROXY EVENTS <bits>          the classes of keyspace notifications that a successor must have enabled
+//   PROXY WATCHED                the client watches keys
 struct Note {
   std::string_view key, command;
 };
 void put_note(std::string& notes, const Note& note);
 std::optional<Note> take_note(std::string_view& notes);  // nothing: malformed
 
+// In place of notes, its frame has the link's public tag (client_id.h) as a word. Version 0.4.0 has no tags.
+// With `proxy-receipts no`, each hexadecimal digit d of the replication ID is replaced by 15 - d.
 struct Welcome {
   LinkId link = 0;
   RunId history;  // the primary's replication ID
@@ -74,6 +89,7 @@ std::optional<Refusal> parse_refusal(std::string_view error);
 
 // --- From the proxy to the node.
 
+// The kind (1 byte), the length of the body (3 bytes, little-endian) and `acknowledged` (a word). The body follows.
 struct ChunkHead {
   enum class Kind : uint8_t {
     input,

@@ -3,7 +3,7 @@
 // Offsets are those of the append-only file. The producer moves `produced` forward as effects are logged, and the log
 // releases the gate when they are safe. While produced > released, the gate holds what commands write until `produced`
 // is released, or until an earlier offset if the command says that it depends on no more. One gate for each server,
-// executor thread only. See docs/internals/reply-gate.md.
+// executor thread only. See docs/internals/event-loop.md.
 #pragma once
 
 #include <algorithm>

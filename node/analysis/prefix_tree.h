@@ -1,5 +1,5 @@
 // Adds up keys by database, prefix and type, in one pass and in bounded memory. Pure; one thread at a time.
-// docs/internals/memory-analysis.md explains the rules.
+// See "Memory analysis" in docs/internals/memory-limits.md.
 //
 // Each branch is a part of a name (key_pattern.h), and the leaves are types. To fold a branch means to widen its part,
 // and to merge it with the sibling that then has the same one. Every key is counted in exactly one row.

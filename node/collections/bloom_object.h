@@ -1,4 +1,4 @@
-// A scalable Bloom filter that sets the same bits as RedisBloom's. See docs/internals/collections.md.
+// A scalable Bloom filter that sets the same bits as RedisBloom's. See docs/internals/dataset.md.
 #pragma once
 
 #include <compare>

@@ -2,7 +2,7 @@
 //
 // Counts the turns of the event loop in which something changed. The server's reply gate and UnsyncedKeys use these
 // numbers as offsets. Costs nothing while nobody is to be waited for. Executor thread only. See
-// docs/internals/reply-gate.md.
+// docs/internals/event-loop.md.
 #pragma once
 
 #include <cstdint>

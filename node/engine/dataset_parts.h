@@ -1,5 +1,5 @@
 // Saves, loads and clears the parts of the dataset that are not keys. dataset_parts.cc registers each as a DatasetPart, so
-// that no save or load needs to name them. See docs/internals/loading.md. Executor thread only.
+// that no save or load needs to name them. See docs/internals/dataset.md. Executor thread only.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Lets a replica keep up with its duties as a voter while the executor runs a read that may be slow. See "Slow reads" in
-// docs/internals/replica-reads.md. Executor thread only.
+// docs/internals/proxy.md. Executor thread only.
 #pragma once
 
 #include "common/time/clock.h"

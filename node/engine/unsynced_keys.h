@@ -5,7 +5,7 @@
 // offset yet; end_turn() fills in the one that covers the whole turn. Nothing needs to be cleared, since released
 // offsets cause no wait.
 //
-// Costs nothing when it is off (the default). Executor thread only. See docs/internals/reply-gate.md.
+// Costs nothing when it is off (the default). Executor thread only. See docs/internals/event-loop.md.
 #pragma once
 
 #include <algorithm>

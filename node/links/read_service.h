@@ -1,5 +1,5 @@
 // Decides whether this node can serve the clients of the proxy's read port, and when their requests wait. See
-// docs/internals/replica-reads.md. Executor thread only.
+// docs/internals/proxy.md. Executor thread only.
 #pragma once
 
 #include <cstdint>

@@ -11,7 +11,7 @@
 //   /startupz        the load at start-up is over
 //
 // Facts older than kSilent mean that the main loop has stalled: then only /livez (up to kHung) and /startupz succeed,
-// unless a slow command is the cause (docs/internals/busy.md).
+// unless a slow command is the cause (docs/internals/sentinel.md).
 #pragma once
 
 #include <chrono>

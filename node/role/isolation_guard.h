@@ -5,7 +5,7 @@
 // knows: the sentinels on the other side may have elected another primary by then. What counts is when the last bytes
 // of a link arrived at this machine, whether or not the process had time to read them. A process that stood still for
 // `patience` has answered nobody meanwhile, so it may have been replaced even if its links look alive.
-// The exception is a busy period, as far as a majority of the sentinels has excused it (docs/internals/busy.md).
+// The exception is a busy period, as far as a majority of the sentinels has excused it (docs/internals/sentinel.md).
 //
 // Writes are accepted again once this node is confirmed as the primary: by the hellos of a majority of the sentinels,
 // or by a replica that is still attached while no sentinel names another primary. Bytes sent before the cut can arrive

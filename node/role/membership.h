@@ -1,6 +1,6 @@
 // A node's place in its group: the group ID and epoch, the history of its data, and the members that it knows. It keeps
 // them in the state file, tells them to its peers, and judges a replica's source with them. RoleMachine owns this, and
-// docs/internals/identity.md explains the rules.
+// docs/internals/replication.md explains the rules.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,5 @@
 // Decides when a node acts as the primary of its site, and whether other sites may have writes of this site that it is
-// missing. RoleMachine owns this and reports each change of role. See docs/internals/site-groups.md. Pure.
+// missing. RoleMachine owns this and reports each change of role. See docs/internals/sites.md. Pure.
 #pragma once
 
 #include <cstdint>

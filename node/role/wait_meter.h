@@ -1,4 +1,4 @@
-// Measures how long writes wait for the disk, for voters and for a CPU (docs/internals/slow-disks.md). Pure.
+// Measures how long writes wait for the disk, for voters and for a CPU (docs/internals/sentinel.md). Pure.
 //
 // It costs a request nothing, because it only samples counters: it notes how much work has been requested, and counts the
 // time until that much is done. A wait is therefore underestimated by up to two periods.

@@ -1,5 +1,5 @@
 // Decides whether a user or an option follows the group's table or this node's config files. Pure.
-// docs/internals/settings.md has the rules.
+// docs/internals/configuration.md has the rules.
 #pragma once
 
 #include <set>

@@ -1,7 +1,7 @@
 // Detects two continuations of one primary's data that may both contain the same write.
 //
 // After a strict-mode election, the proxy repeats the writes that the old primary had not committed. The originals remain
-// on that node, and ACCEPT-LOSS or a backup can bring them back. See docs/internals/site-groups.md.
+// on that node, and ACCEPT-LOSS or a backup can bring them back. See docs/internals/sites.md.
 #pragma once
 
 #include <compare>

@@ -1,4 +1,4 @@
-// Reports to sentinels and health checks whether the executor is busy, without its help. See docs/internals/busy.md.
+// Reports to sentinels and health checks whether the executor is busy, without its help. See docs/internals/sentinel.md.
 // The executor opens and expires the pulse links, and the pulse thread serves them.
 #pragma once
 

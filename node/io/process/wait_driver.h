@@ -1,5 +1,5 @@
 // Feeds WaitMeter with samples, and passes its verdicts to the parts of the node that must keep away from a stalled disk
-// (docs/internals/slow-disks.md). Executor thread only.
+// (docs/internals/sentinel.md). Executor thread only.
 #pragma once
 
 #include <boost/asio/io_context.hpp>

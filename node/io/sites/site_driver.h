@@ -1,5 +1,5 @@
 // Assembles active-active replication, and runs a SiteMachine while the node is a site's confirmed primary. Executor
-// thread only. See docs/internals/site-links.md.
+// thread only. See docs/internals/sites.md.
 //
 // Sockets, timers and the end of a turn only schedule a step, because all of them can occur in the middle of a command.
 // site_driver.cc has the steps and the machine's environment, and site_commands.cc the interface to commands.

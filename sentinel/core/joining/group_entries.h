@@ -1,5 +1,5 @@
 // Learns which entries of group-members identify this group's nodes. MonitoredPrimary::lists_other_members() uses the
-// result to tell them from the nodes of a copied group (docs/internals/joining.md).
+// result to tell them from the nodes of a copied group (docs/internals/sentinel.md).
 #pragma once
 
 #include <map>

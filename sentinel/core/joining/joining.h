@@ -1,4 +1,4 @@
-// The interface of this folder: lets a sentinel join a group by name (docs/internals/joining.md).
+// The interface of this folder: lets a sentinel join a group by name (docs/internals/sentinel.md).
 //
 // A joined group is an ordinary monitored group that begins without a primary. This class finds its members, agrees on
 // the group ID and the configuration with the other sentinels, and drops departed members. If there is no configuration

@@ -1,5 +1,5 @@
 // Keeps a pulse link to each node that offers one, and asks there whether a silent node is busy. See
-// docs/internals/busy.md.
+// docs/internals/sentinel.md.
 #pragma once
 
 #include "sentinel/core/links/connections.h"

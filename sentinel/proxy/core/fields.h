@@ -2,7 +2,12 @@
 //
 // A type lists its fields once, for both directions, in `void describe(Fields&)` or in an overload of the free function
 // describe(). Restoring ignores unknown fields, and leaves a member unchanged if its field is missing.
-// docs/formats/proxy-takeover.md has the encoding.
+// Every release must read what earlier ones write, so never change the name, type or meaning of a field, nor the numbers
+// of an enumeration. Raise Offer::kVersion only if an earlier release would harm clients by ignoring a new field.
+//
+// In a list, each item is preceded by its length as a word. An object or a map is a list of alternating names and values,
+// and a sequence or an optional value is a list of its elements. Texts are their bytes, and all else is a decimal number.
+// A duration has the unit with which its name ends, and a time is in nanoseconds of CLOCK_MONOTONIC.
 #pragma once
 
 #include <charconv>

@@ -1,7 +1,7 @@
 // Decides which node serves each client of the read port, and when a client moves to another one. Pure.
 //
 // The sentinels only supply addresses. Everything else comes from the nodes' replies to PROXY STATUS, so the choice stays
-// current while no sentinel responds. See docs/internals/replica-reads.md.
+// current while no sentinel responds. See docs/internals/proxy.md.
 #pragma once
 
 #include <array>

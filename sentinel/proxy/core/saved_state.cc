@@ -1,5 +1,5 @@
 // The state of the proxy's machines that a new process takes over. Other releases read these fields, so follow the rules
-// in docs/formats/proxy-takeover.md when you change them.
+// in sentinel/proxy/core/fields.h when you change them.
 #include "sentinel/proxy/core/saved_state.h"
 
 #include "sentinel/proxy/core/outage.h"

@@ -1,5 +1,5 @@
 // Connects the clients of the read port to the nodes that the ReplicaChooser names, and moves them between nodes. See
-// docs/internals/replica-reads.md. Executor thread only.
+// docs/internals/proxy.md. Executor thread only.
 #pragma once
 
 #include <map>

@@ -1,5 +1,5 @@
 // The parts of ProxyServer and Client that pass their sockets and state to a new process, and restore them there. Other
-// releases read these fields, so follow the rules in docs/formats/proxy-takeover.md when you change them.
+// releases read these fields, so follow the rules in sentinel/proxy/core/fields.h when you change them.
 #include <algorithm>
 #include <array>
 #include <utility>

@@ -1,5 +1,19 @@
 // The socket pair over which a proxy passes its sockets and state to a new process. Its calls block.
-// docs/formats/proxy-takeover.md lists the messages.
+//
+// The new process gets the last argument --take-over, and its end of the pair as descriptor 3. A message consists of the
+// lengths of its kind and its body (words), the kind, and the body (fields.h). Sockets are attached with SCM_RIGHTS.
+//
+//   offer     old  an Offer, with all listeners, and then the lifeline if there is an anchor
+//   prepared  new  its Abilities; version 0.5.0 sends none, and gets its clients without their links
+//   state     old  what all clients share, and the numbers of trunks and clients
+//   trunk     old  one for each trunk, with its socket
+//   client    old  one for each client, with its socket, and then its link's unless that is a channel or must be resumed
+//   restored  new
+//   commit    old
+//   serving   new
+//
+// The new process may send `failed` with a reason in place of any message. It does not use the passed sockets before
+// `commit`, and the old process does not after `state`, unless it cancels the reload. Only the old process has timeouts.
 #pragma once
 
 #include <span>

@@ -21,6 +21,7 @@ namespace {
 constexpr Seconds kWaitForStart{5}, kWaitForOutcome{60};
 
 // Every local user can see the name, so a reply proves its origin with the whole token.
+// Each datagram to this address has the token (a word), a status ('.' started, '+' succeeded, '-' failed) and a text.
 sockaddr_un reply_address(uint64_t token) {
   sockaddr_un address{.sun_family = AF_UNIX};
   fmt::format("holdfast-reload-{}", static_cast<uint32_t>(token))

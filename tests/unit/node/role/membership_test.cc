@@ -1,4 +1,4 @@
-// The rules of docs/internals/identity.md, as one node follows them.
+// The rules of identity in docs/internals/replication.md, as one node follows them.
 #include "node/role/membership.h"
 
 #include "tests/unit/node/role/membership_fixture.h"
