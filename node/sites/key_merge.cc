@@ -10,8 +10,20 @@
 
 namespace holdfast::node::sites {
 
+namespace {
+
+// The count of a tally is the time of its last increment.
+HybridTime last_write(const CellMetadata& metadata) {
+  HybridTime time = metadata.put ? metadata.put->stamp.time : 0;
+  for (const Tally& tally : metadata.tallies) time = std::max(time, tally.made.count);
+  return time;
+}
+
+}  // namespace
+
 void KeyEditor::merge(const KeyChange& theirs, const Outbox* source, bool refuses_evictions) {
   source_ = source;
+  const bool existed = store_.type().has_value();
   merge_flush();
   const KeyHeader& header = theirs.header;
   const SiteState& state = context_.state;
@@ -28,11 +40,17 @@ void KeyEditor::merge(const KeyChange& theirs, const Outbox* source, bool refuse
   }
   if (clears || (merge.evicts && !merge.restores)) remove_old_values(clears);
   merge_expiry(header);
-  theirs.for_each_cell([&](const CellChange& cell) { merge_cell(cell, merge); });
+  HybridTime last_use = header.expiry_stamp ? header.expiry_stamp->time : 0;
+  theirs.for_each_cell([&](const CellChange& cell) {
+    merge_cell(cell, merge);
+    last_use = std::max(last_use, last_write(cell.metadata));
+  });
   if (merge.evicts && merge.restores) restore_old_values();
   remove_deleted_document();
   if (!other_types_.empty()) resolve_types();
   if (changed_ && store_.type() && store_.expiry() != header_.expiry) store_.set_expiry(header_.expiry);
+  // A catch-up can bring a whole cache at once. If those keys all looked new, they would displace the ones in use here.
+  if (!existed && store_.type()) store_.set_idle(wall_ - to_wall(last_use));
 }
 
 void KeyEditor::merge_flush() {

@@ -34,6 +34,8 @@ class KeyStore {
   virtual std::optional<WallTime> expiry() = 0;
   // Requires that the key exists. A time in the past does not delete it.
   virtual void set_expiry(std::optional<WallTime> expiry) = 0;
+  // Tells the eviction policy how long ago a key was last used. Requires that this merge has created the key.
+  virtual void set_idle(Millis) {}
 
   // --- The metadata, as opaque bytes. Empty bytes stand for a missing entry. These changes are not propagated.
   virtual std::string_view header() = 0;

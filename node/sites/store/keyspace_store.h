@@ -50,6 +50,7 @@ class KeyspaceStore final : public sites::SiteStore, private sites::KeyStore {
   void remove_key() override { staged().remove_key(); }
   std::optional<WallTime> expiry() override;
   void set_expiry(std::optional<WallTime> expiry) override { staged().set_expiry(expiry); }
+  void set_idle(Millis idle) override { staged().set_idle(idle); }
   std::string_view header() override { return metadata_.header(); }
   void set_header(std::string_view bytes) override { metadata_.set_header(bytes); }
   std::string_view cell_metadata(sites::Cell cell) override { return metadata_.cell(cell); }

@@ -73,6 +73,7 @@ void MergeWriter::write() {
   if (!type) return;
   write_expiry();
   notify_expiry();
+  if (const int64_t seconds = staged_.idle_ / Seconds(1); seconds > 0) keys_.set_idle(db_, key_, seconds);
 }
 
 // This site's evictions reach all sites, so it must know which keys the others use. Most changes record that themselves.

@@ -29,6 +29,7 @@ class StagedKey {
   void remove_key();
   std::optional<WallTime> expiry() const { return expiry_; }
   void set_expiry(std::optional<WallTime> expiry) { expiry_ = expiry; }
+  void set_idle(Millis idle) { idle_ = idle; }
 
  private:
   friend class MergeWriter;
@@ -48,6 +49,7 @@ class StagedKey {
   sites::CellType type_;
   size_t size_;
   std::optional<WallTime> expiry_;
+  Millis idle_{0};
   bool cleared_ = false;  // Only the staged cells remain.
   std::optional<std::string> whole_;
   std::optional<json::Document> document_;
