@@ -94,7 +94,7 @@ holdfast_library(node/engine DEPENDS common/base common/memory common/time commo
                  node/transactions node/tracking node/options node/json/path node/sites node/hotkeys node/analysis
                  node/settings)
 holdfast_library(node/sites/lists DEPENDS common/base node/keyspace node/collections node/proxy node/sites node/engine)
-holdfast_library(node/sites/store DEPENDS common/base common/memory common/time node/json node/keyspace
+holdfast_library(node/sites/store DEPENDS common/base common/memory common/time node/json node/keyspace node/eviction
                  node/collections node/proxy node/types node/options node/tracking node/sites node/engine
                  node/sites/lists)
 holdfast_library(node/sites/writes DEPENDS common/base

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <string_view>
 
 #include "common/time/clock.h"
@@ -24,7 +26,11 @@ class SiteData {
   virtual bool records_changes() const = 0;
   // Records that a key is about to be evicted.
   virtual void evicting(int db, std::string_view key) = 0;
-  // Adds the state record for those keys, if there are any, to the pending effects.
+  // Visits the keys that are missing because of an eviction which another site may still cancel, from one SCAN cursor to a
+  // later one. Two cursors of 0 stand for the whole database.
+  virtual void for_each_that_may_return(int db, uint64_t from, uint64_t to,
+                                        const std::function<void(std::string_view key)>& visit) = 0;
+  // Adds the state record for evicted keys, if there are any, to the pending effects.
   virtual void end_removals() = 0;
   // Must follow the undoing of a transaction or script, whose changes to the site tables and whose records are gone.
   virtual void writes_undone() = 0;

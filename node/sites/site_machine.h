@@ -97,6 +97,8 @@ class SiteMachine {
   void forward(const Publication& publication);
 
   // --- After a cache has taken a peer's data, it evicts the keys that its clients had changed, at all sites.
+  // Returns whether that can happen at the next site link, so that a key which is missing here may still appear.
+  bool may_take_data() const;
   // These two note a client's write that has no editor, as while there is no site state.
   void note_change(Key key);
   void note_flush(int db);

@@ -1,4 +1,5 @@
 // The part of SiteMachine that decides which keys a cache removes after it has taken a peer's data.
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -24,6 +25,11 @@ UndeliveredKeys* SiteMachine::undelivered_keys() {
   if (!keys && site_.options.cache)
     keys.emplace(site_.state, site_.options).poll(site_.state, site_.options, site_.store);
   return keys ? &*keys : nullptr;
+}
+
+bool SiteMachine::may_take_data() const {
+  return continuity_.undelivered &&
+         !std::ranges::all_of(peers_, [](const Peer& peer) { return peer.link && peer.link->exchange; });
 }
 
 void SiteMachine::note_change(Key key) {

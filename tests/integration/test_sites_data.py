@@ -1,6 +1,7 @@
 """What merges do to a site's data and its clients, and how expiry, eviction and the metadata limit work across sites."""
 
 import contextlib
+import itertools
 import select
 
 import pytest
@@ -27,6 +28,14 @@ def run(site: Site, commands: str) -> list:
 def fill(site: Site, prefix: str, count: int, value: str = "value") -> None:
     for first in range(0, count, 500):
         pipeline(site.entry, [("SET", f"{prefix}:{i}", value) for i in range(first, min(first + 500, count))])
+
+
+def scan(site: Site, pattern: str) -> list[str]:
+    cursor, keys = site("SCAN", 0, "MATCH", pattern)
+    while cursor != "0":
+        cursor, more = site("SCAN", cursor, "MATCH", pattern)
+        keys += more
+    return keys
 
 
 def identities(sites: Sites) -> list[tuple]:
@@ -214,6 +223,47 @@ def test_no_site_evicts_the_keys_that_another_only_reads(space: Workspace, polic
         sites.wait_settled()
         assert writer.primary.info("stats")["evicted_keys"] > 1000 > reader("DBSIZE")
         assert reader("EXISTS", *sessions) == len(sessions)
+
+
+@pytest.mark.parametrize("listing", ["KEYS", "SCAN"])
+def test_a_cancelled_eviction_does_not_undo_an_invalidation(space: Workspace, listing: str) -> None:
+    misses = "GETDEL token; EXPIRE lease 0; EXPIRE price 1000; SET profile new XX; RPUSHX timeline new; ZREMRANGEBYSCORE scores 0 5"
+    views = {f"view:{i}" for i in range(200)}
+    with Sites(space, CACHE + "maxmemory 64mb\nmaxmemory-policy volatile-lru\nsite-metadata-limit 64mb\n") as sites:
+        reader, evicting = sites.start()
+        sites.wait_merge_version(2)
+        run(reader, "MSET token 1 lease 1 price 1 profile 1 kept 1; RPUSH timeline old; RPUSH queue job; ZADD scores 1 old")
+        fill(reader, "view", len(views))
+        keys = reader("KEYS", "*")
+        pipeline(reader.entry, [("EXPIRE", key, 100_000) for key in keys])
+        fill(reader, "lasting", 2000)
+        sites.wait_settled()
+        with sites.partition(reader):
+            assert reader("TOUCH", *keys) == len(keys)
+            for batch in itertools.count():
+                pipeline(evicting.entry, [("SET", f"page:{batch}:{i}", "v" * 100_000, "EX", 1000) for i in range(50)])
+                if evicting("EXISTS", *keys) == 0:
+                    break
+            run(evicting, f"{misses}; LPOP queue; GET kept")
+            listed = evicting("KEYS", "view:*") if listing == "KEYS" else scan(evicting, "view:*")
+            assert sorted(listed) == sorted(views)
+            assert evicting("DEL", *listed, *evicting("KEYS", "page:*")) > 0
+            assert evicting("KEYS", "view:*") == []
+        sites.wait_settled()
+        for site in sites:
+            assert [key for key in sorted(keys) if site("EXISTS", key)] == ["kept", "queue"]
+
+
+def test_a_key_from_a_catch_up_is_as_idle_as_at_its_own_site(space: Workspace) -> None:
+    with Sites(space, CACHE + "maxmemory 64mb\nmaxmemory-policy allkeys-lru\n") as sites:
+        paris, virginia = sites.start()
+        with sites.partition(paris):
+            run(paris, "SET page old; HSET cart tea 1; INCR hits")
+            poll(lambda: paris("OBJECT", "IDLETIME", "page") >= 3, 30, "the keys are idle", 0.1)
+            run(paris, "HSET cart tea 2; INCR hits")
+        sites.wait_settled()
+        cart, hits, page = (virginia("OBJECT", "IDLETIME", key) for key in ("cart", "hits", "page"))
+        assert page >= max(cart, hits) + 2
 
 
 def test_eviction_keeps_up_with_a_catch_up(space: Workspace) -> None:

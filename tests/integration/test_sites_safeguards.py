@@ -217,12 +217,14 @@ def test_a_returning_peer_does_not_undo_the_writes_of_a_restarted_cache(space: W
         paris, virginia = sites.start()
         virginia("SAVE")
         pipeline(paris.entry, [("MSET", "untouched", "old", "price", "old", "session", "old"), ("HSET", "user", "token", "old"),
+                               ("MSET", "token", "old", "lease", "old", "profile", "old"),
                                ("RPUSH", "queue", "job"), ("SELECT", 1), ("SET", "page", "old")])
         sites.wait_settled()
         with sites.partition(paris):
             virginia.kill(lose_files=history != "old file")
             virginia.start().wait_whole()
             pipeline(virginia.entry, [("SET", "price", "new"), ("EVAL", "redis.call('DEL', 'session')", 0), ("HDEL", "user", "token"),
+                                      ("GETDEL", "token"), ("EXPIRE", "lease", 0), ("SET", "profile", "new", "XX"),
                                       ("LPOP", "queue"), ("SELECT", 1), ("FLUSHDB",)])
             if history == "failover":
                 call(virginia.primary, "FAILOVER")

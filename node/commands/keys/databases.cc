@@ -14,10 +14,19 @@
 #include "node/engine/persistence_control.h"
 #include "node/engine/read_escort.h"
 #include "node/engine/running_script.h"
+#include "node/engine/site_data.h"
 #include "node/engine/visible_keys.h"
 
 namespace holdfast::node {
 namespace {
+
+// Another site may restore a key that this one has evicted. KEYS and SCAN list it until that is decided, because an
+// invalidation by pattern would otherwise miss it.
+void for_each_that_may_return(Call& call, uint64_t from, uint64_t to,
+                              const std::function<void(std::string_view key)>& visit) {
+  const SiteParts& site = call.node.site();
+  if (site.has_state) site.data->for_each_that_may_return(call.db(), from, to, visit);
+}
 
 void keys(Call& call) {
   const std::string_view pattern = call.args[1];
@@ -26,11 +35,14 @@ void keys(Call& call) {
   const VisibleKeys visible(call.node);
   const ReadEscort* const escort = call.node.read_escort();
   size_t count = 0, seen = 0;
+  const auto list = [&](std::string_view key) {
+    if (!all && !glob_match(pattern, key)) return;
+    call.reply.bulk(key);
+    ++count;
+  };
+  for_each_that_may_return(call, 0, 0, list);
   const bool finished = call.keys.table(call.db()).for_each_while([&](const Entry& entry) {
-    if (!call.keys.is_expired(entry) && !visible.hides(entry.key()) && (all || glob_match(pattern, entry.key()))) {
-      call.reply.bulk(entry.key());
-      ++count;
-    }
+    if (!call.keys.is_expired(entry) && !visible.hides(entry.key())) list(entry.key());
     return ++seen % 64 != 0 || escort == nullptr || !escort->interrupts();
   });
   if (finished) return call.reply.end_deferred_array(mark, count);
@@ -56,6 +68,11 @@ void scan(Call& call) {
   for (int64_t buckets = 0; buckets < options.most_buckets(); ++buckets) {
     cursor = call.keys.scan(call.db(), cursor, visit);
     if (cursor == 0 || seen >= options.count) break;
+  }
+  if (!options.type) {
+    for_each_that_may_return(call, options.cursor, cursor, [&](std::string_view key) {
+      if (options.matches(key) && claim_element(call, key, found)) found.emplace_back(key);
+    });
   }
   for (const auto& key : expired) call.keys.peek(call.db(), key);
   call.reply.array(2);

@@ -89,6 +89,22 @@ uint64_t MetadataTables::scan(uint64_t cursor, const sites::SiteStore::KeyVisito
   return static_cast<uint64_t>(db) << kScanPositionBits | scan_position(next, scanned.seed()) / kScanUnit;
 }
 
+// This table has the database's seed and therefore its order, but its buckets begin and end elsewhere.
+void MetadataTables::for_each_between(int db, uint64_t from, uint64_t to, const sites::SiteStore::KeyVisitor& visit) {
+  Keyspace* tables = data_.site_tables();
+  if (tables == nullptr) return;
+  const Dict& scanned = tables->table(metadata_table(db));
+  const uint64_t first = scan_position(from, scanned.seed()), last = scan_position(to, scanned.seed()) - 1;
+  const auto visit_entry = [&](const Entry& entry) {
+    const uint64_t position = seeded_hash(entry.key(), scanned.seed());
+    if (position >= first && position <= last) visit({db, entry.key()}, header_of(entry), holds_cells(entry));
+  };
+  uint64_t cursor = from;
+  do {
+    cursor = scanned.scan(cursor, std::ref(visit_entry));
+  } while (cursor != 0 && scan_position(cursor, scanned.seed()) <= last);
+}
+
 Dict& MetadataTables::table() {
   Keyspace* tables = data_.site_tables();
   return (tables != nullptr ? tables : data_.open_site_tables())->table(metadata_table(key_.db));

@@ -27,6 +27,8 @@ class MetadataTables {
   // Returns how many keys and cells have been given an entry so far.
   uint64_t additions() const { return additions_; }
   uint64_t scan(uint64_t cursor, const sites::SiteStore::KeyVisitor& visit);
+  // Visits the keys that a SCAN of the database passes from one cursor to a later one, which is 0 at the end.
+  void for_each_between(int db, uint64_t from, uint64_t to, const sites::SiteStore::KeyVisitor& visit);
 
   // Selects the key for the following functions. It is looked up only once, so open it again after a compaction.
   void open(sites::Key key) {

@@ -6,6 +6,7 @@
 #include "node/engine/execution_unit.h"
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"
+#include "node/eviction/policy.h"
 #include "node/proxy/stream_record.h"
 #include "node/sites/lists/list_positions.h"
 #include "node/sites/site_machine.h"
@@ -210,6 +211,22 @@ bool SiteDataset::records_changes() const {
 void SiteDataset::evicting(int db, std::string_view key) {
   machine_->evict({db, key});
   has_evicted_ = true;
+}
+
+bool SiteDataset::may_return(sites::Key key, std::string_view header) const {
+  if (header.empty() || node_.keys().find_raw(key.db, key.name) != nullptr) return false;
+  const sites::KeyHeader loaded = sites::load_header(header, state_.horizon());
+  return loaded.is_evicted() && loaded.expiry.value_or(WallTime::max()) >= node_.keys().now();
+}
+
+// Linked sites either all evict or all do not, so the others need not search their metadata.
+void SiteDataset::for_each_that_may_return(int db, uint64_t from, uint64_t to,
+                                           const std::function<void(std::string_view key)>& visit) {
+  const NodeConfig& config = node_.config();
+  if (config.max_memory_bytes == 0 || config.eviction_policy == EvictionPolicy::noeviction) return;
+  parts().store.metadata().for_each_between(db, from, to, [&](sites::Key key, std::string_view header, bool) {
+    if (may_return(key, header)) visit(key.name);
+  });
 }
 
 void SiteDataset::end_removals() {

@@ -45,6 +45,8 @@ class SiteDataset final : public SiteData, private ExpiryGuard {
   // Returns the time that the site's primaries have announced since the data was loaded.
   const sites::TimeEstimate& announced_time() const { return announced_time_; }
   void time_announced(WallTime time);
+  // Returns whether this key is missing because of an eviction which another site may still cancel.
+  bool may_return(sites::Key key) { return may_return(key, store().open(key).header()); }
   // Returns a replica's copy of what its primary shares. It is dropped with the data or the site state.
   std::optional<sites::UndeliveredKeys>& undelivered_copy() { return undelivered_copy_; }
 
@@ -79,6 +81,8 @@ class SiteDataset final : public SiteData, private ExpiryGuard {
   size_t uncounted_bytes() const override;
   bool records_changes() const override;
   void evicting(int db, std::string_view key) override;
+  void for_each_that_may_return(int db, uint64_t from, uint64_t to,
+                                const std::function<void(std::string_view key)>& visit) override;
   void end_removals() override;
   void writes_undone() override;
 
@@ -88,6 +92,7 @@ class SiteDataset final : public SiteData, private ExpiryGuard {
   void push_record(std::string_view record);
   void record_removals();
   bool frees_expired() const;
+  bool may_return(sites::Key key, std::string_view header) const;
 
   // --- ExpiryGuard. These use the store, so the keyspace must not be used while a KeyEditor is open.
   int64_t kept_from_ms() const override;

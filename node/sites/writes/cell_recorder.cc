@@ -28,6 +28,21 @@ bool shows_increment(std::string_view total, long double amount, long double sum
   return number && std::abs(*number - sum) <= std::abs(amount) / 2 + std::abs(sum) * kRounding;
 }
 
+// Visits the keys that a write was meant to change or delete, whether or not it has found them. Workers poll empty
+// queues, so a pop has no such keys.
+template <class Visit>
+void for_each_target(const Call& call, const Visit& visit) {
+  using namespace command;
+  const CommandSpec& spec = *call.command.spec;
+  const bool may_pop = (spec.categories & (kList | kSet | kSortedSet)) != 0;
+  bool is_later = false;
+  for (const int at : call.request.key_positions()) {
+    const uint16_t flags = flags_of_key(spec, call.args, at, std::exchange(is_later, true));
+    if (may_pop && (flags & kKeyDelete) != 0 && (flags & kKeyAccess) != 0) return;
+    if ((flags & kKeyRO) == 0) visit(call.args[at]);
+  }
+}
+
 }  // namespace
 
 CellRecorder::CellRecorder(SiteDataset& dataset) : dataset_(dataset), keys_(dataset.node().keys()) {
@@ -48,6 +63,7 @@ void CellRecorder::run(Call& call) {
   call.request.command.handler(call);
   watch_keys(false);
   if (!unnamed_.empty()) rewrite_unnamed(call);
+  if (!has_named_) confirm_misses(call);
   if (has_named_ && keys_.changes() == changes) {
     // Only the metadata has changed, but WAIT, the reply gate, receipts and save points must see a write.
     keys_.add_dirty(1);
@@ -68,15 +84,20 @@ void CellRecorder::run_without_state(Call& call) {
   for (const UnnamedKey& unnamed : std::exchange(unnamed_, {})) {
     if (unnamed.changed) machine.note_change(unnamed.key);
   }
-  // DEL or HDEL of a missing key is an invalidation of what the peers have, but a pop that finds nothing is not.
-  bool is_later = false;
-  for (const int at : call.request.key_positions()) {
-    const uint16_t flags = command::flags_of_key(*call.command.spec, call.args, at, std::exchange(is_later, true));
-    if ((flags & command::kKeyDelete) != 0 && (flags & command::kKeyAccess) == 0)
-      machine.note_change({call.db(), call.args[at]});
-  }
+  // A write that has not found its key, such as DEL or SET with XX, still invalidates what the peers have.
+  for_each_target(call, [&](std::string_view key) { machine.note_change({call.db(), key}); });
   machine.end_transaction();
   call.node.effects().release();
+}
+
+// A write such as GETDEL or SET with XX does nothing to a missing key. If a cancelled eviction or a site sync could bring
+// back the value that it has missed, it counts as a deletion.
+void CellRecorder::confirm_misses(const Call& call) {
+  sites::SiteMachine& machine = *dataset_.machine();
+  for_each_target(call, [&](std::string_view key) {
+    if (keys_.find_raw(named_.db, key) != nullptr) return;
+    if (machine.may_take_data() || dataset_.may_return({named_.db, key})) machine.edit(name(key)).discard();
+  });
 }
 
 const Entry* CellRecorder::find(std::string_view key) {

@@ -60,6 +60,7 @@ class CellRecorder final : private CellWrites, private KeyspaceObserver {
   // Calls `change(editor)` for a key that has this type after the command.
   template <class Change>
   void edit(std::string_view key, CellType type, const Change& change);
+  void confirm_misses(const Call& call);
   void rewrite_unnamed(Call& call);
   void rewrite(const UnnamedKey& unnamed);
 
