@@ -41,10 +41,10 @@ std::string own_file_name(const FileOwner& self, const FileOwners& others, FileO
   return name;
 }
 
-bool belongs_to_replica(const FileOwner& self, const FileOwners& others, FileOwner::File file,
-                        const std::string& usual) {
+bool needs_copy(const FileOwner& self, const FileOwners& others, FileOwner::File file, const std::string& usual) {
   return self.port != 0 && std::ranges::any_of(others, [&](const FileOwner& other) {
-           return other.names[file] == usual && other.primary_port == self.port;
+           const bool may_be_replica = other.running && other.found_files && self.primary_port == 0;
+           return other.names[file] == usual && (other.primary_port == self.port || may_be_replica);
          });
 }
 

@@ -20,6 +20,7 @@ struct FileOwner {
   std::string directory;                           // in which it started; the files may have been moved or copied since
   std::array<std::string, kFileCount> names = {};  // empty if the node has not used that file under a default name
   uint16_t primary_port = 0;                       // of its `replicaof` at its last start, or 0
+  bool found_files = false;                        // At its last start, it took files that no node with its port owned.
   // These two are observed at startup, and not stored.
   bool running = false;
   bool config_file_exists = false;
@@ -35,9 +36,8 @@ std::optional<size_t> find_own_entry(const FileOwners& owners, const FileOwner& 
 std::string own_file_name(const FileOwner& self, const FileOwners& others, FileOwner::File file,
                           const std::string& usual);
 
-// Returns whether the file `usual` belongs to a replica of `self`. If that replica has started first, the file may have been the
-// primary's, and a primary that began empty would empty the replica too.
-bool belongs_to_replica(const FileOwner& self, const FileOwners& others, FileOwner::File file,
-                        const std::string& usual);
+// Returns whether a new node has to start with a copy of the file `usual`. Its replica, or a node that is still to become that,
+// may have started first and taken the file, and a primary that began empty would empty that replica too.
+bool needs_copy(const FileOwner& self, const FileOwners& others, FileOwner::File file, const std::string& usual);
 
 }  // namespace holdfast::node

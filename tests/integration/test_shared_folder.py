@@ -7,7 +7,7 @@ import subprocess
 import pytest
 import redis
 
-from harness import Server, free_port, poll
+from harness import Server, Workspace, free_port, poll
 
 pytestmark = pytest.mark.ours
 
@@ -62,7 +62,7 @@ def test_a_new_node_leaves_the_files_of_a_stopped_one_alone(space):
     first.cli("SET", "key", "first")
     first.stop()
     refused = subprocess.run([space.binary("node"), "--port", str(free_port())], cwd=first.folder, capture_output=True, text=True, timeout=60)
-    assert refused.returncode == 1 and "If this is the same node, delete" in refused.stdout + refused.stderr
+    assert refused.returncode == 1 and "If this is the same node, change that port" in refused.stdout + refused.stderr
     new = start(space, free_port(), "b.conf", "--appendonly", "yes", "--replicaof", "127.0.0.1", free_port())
     assert value_of(new) == "" and "dump.rdb belongs to another node in this directory" in new.log()
     new.stop()
@@ -82,6 +82,44 @@ def test_a_replica_that_starts_first_does_not_leave_its_primary_empty(space, opt
     poll(lambda: value_of(replica) == "12", 30, "the replica has the old data and the new write")
     assert [replica.stop(), primary.stop()] == [0, 0]
     assert value_of(start(space, port, "primary.conf", *options)) == "12"
+
+
+def test_a_backup_that_is_copied_to_the_usual_name_reaches_a_primary_that_started_second(space: Workspace) -> None:
+    port = free_port()
+    members = [(free_port(), "replica.conf", "--replicaof", "127.0.0.1", port), (port, "primary.conf", "--repl-diskless-sync-delay", 0)]
+    replica, primary = (start(space, *member) for member in members)
+    primary.cli("SET", "key", "backup")
+    poll(lambda: value_of(replica) == "backup", 30, "the replica has synced")
+    primary.cli("SAVE")
+    backup = (primary.folder / "dump.rdb").read_bytes()
+    primary.cli("SET", "key", "mistake")
+    assert [replica.stop(), primary.stop()] == [0, 0]
+    (primary.folder / "dump.rdb").write_bytes(backup)
+    assert value_of(start(space, *members[1])) == "backup"
+    assert (primary.folder / f"dump-{replica.port}.rdb").exists()
+
+
+@pytest.mark.parametrize("has_owner", [False, True])
+def test_a_node_that_has_found_the_data_first_does_not_leave_its_owner_empty(space: Workspace, has_owner: bool) -> None:
+    primary = start(space, free_port())
+    primary.cli("SET", "key", "1")
+    primary.stop()
+    if not has_owner:
+        (primary.folder / "file-owners").unlink()  # Redis and earlier releases write none
+    start(space, free_port())
+    assert value_of(start(space, primary.port)) == "1"
+
+
+def test_one_of_two_nodes_does_not_start_empty_under_another_port(space: Workspace) -> None:
+    primary = start(space, free_port())
+    primary.cli("SET", "key", "1")
+    replica = start(space, free_port(), None, "--replicaof", "127.0.0.1", primary.port)
+    assert [replica.stop(), primary.stop()] == [0, 0]
+    port, owners = free_port(), primary.folder / "file-owners"
+    refused = subprocess.run([space.binary("node"), "--port", str(port)], cwd=primary.folder, capture_output=True, text=True, timeout=60)
+    assert refused.returncode == 1 and f"change that port in {owners}" in refused.stdout + refused.stderr
+    owners.write_text(owners.read_text().replace(f"\n{primary.port} ", f"\n{port} "))
+    assert value_of(start(space, port)) == "1"
 
 
 def test_a_single_node_finds_its_data_under_any_port_and_config_file(space):

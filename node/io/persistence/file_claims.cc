@@ -23,20 +23,21 @@ FileOwners parse_owners(std::string_view text) {
   FileOwners owners;
   for (const std::string_view line : config::split_lines(text)) {
     const config::Words words = config::split_line(line).value_or(config::Words());
-    if (words.size() < 7) continue;
+    if (words.size() < 8) continue;
     const auto port = [&](size_t at) { return static_cast<uint16_t>(parse_uint64(words[at]).value_or(0)); };
-    owners.push_back({port(0), words[1], words[2], {words[3], words[4], words[5]}, port(6)});
+    owners.push_back({port(0), words[1], words[2], {words[3], words[4], words[5]}, port(6), words[7] == "yes"});
   }
   return owners;
 }
 
 std::string text_of_owners(const FileOwners& owners) {
   std::string text =
-      "# port, config file, directory, dbfilename, appenddirname, cluster-config-file and primary's port\n";
+      "# port, config file, directory, dbfilename, appenddirname, cluster-config-file, primary's port, found files\n";
   for (const FileOwner& owner : owners) {
     config::Words words{std::to_string(owner.port), owner.config_file, owner.directory};
     words.append_range(owner.names);
     words.push_back(std::to_string(owner.primary_port));
+    words.emplace_back(owner.found_files ? "yes" : "no");
     text += config::write_line(words) + '\n';
   }
   return text;
@@ -124,6 +125,7 @@ void FileClaims::identify(FileOwners& owners) {
   const auto own = find_own_entry(owners, self_, local_primary_port(options_));
   is_new_ = !own;
   if (!own) return;
+  self_.found_files = owners[*own].port != self_.port;
   for (const FileOwner::File file : kClaimedFiles) {
     const std::string& name = owners[*own].names[file];
     if (claims_[file].is_chosen() || claims_[file].name == name) self_.names[file] = name;
@@ -159,6 +161,9 @@ Result<> FileClaims::claim_all(const std::vector<FileOwner::File>& files) {
     if (auto begun = starts && is_new_ ? begin_beside(owners, file) : Result<>(); !begun) return begun;
   }
   for (const FileOwner::File file : files) {
+    // A replica that starts before its primary leaves the usual name to it, because that is where operators put a backup.
+    const bool has_no_name = claims_[file].is_chosen() && self_.names[file].empty();
+    if (starts && file == FileOwner::rdb && has_no_name && owners.empty() && local_primary_port(options_)) continue;
     if (auto locked = lock(file); !locked) return locked;
     // The user may have written a default name, which the other nodes must then avoid too.
     const Claim& claim = claims_[file];
@@ -180,16 +185,21 @@ Result<> FileClaims::claim_all(const std::vector<FileOwner::File>& files) {
 Result<> FileClaims::begin_beside(const FileOwners& others, FileOwner::File file) {
   const Claim& claim = claims_[file];
   const std::string from = join_path(options_.dir, claim.usual), to = join_path(options_.dir, claim.name);
-  if (!claim.is_chosen() || fs_.exists(to) || !fs_.exists(from)) return {};
-  if (!belongs_to_replica(self_, others, file, claim.usual)) {
-    const bool would_load = file == FileOwner::rdb || options_.appendonly;
-    if (!would_load || options_.replicaof || others.size() != 1 || others[0].running) return {};
+  if (from == to && fs_.exists(from)) self_.found_files = true;
+  if (!claim.is_chosen() || fs_.exists(to)) return {};
+  if (!fs_.exists(from) || !needs_copy(self_, others, file, claim.usual)) {
+    if (options_.replicaof || (file == FileOwner::aof && !options_.appendonly)) return {};
+    const auto stopped = std::ranges::find_if(others, [&](const FileOwner& other) {
+      return !other.running && !other.names[file].empty() && fs_.exists(join_path(options_.dir, other.names[file]));
+    });
+    if (stopped == others.end()) return {};
     return fail(
-        "{} belongs to a node with another config file and port ({}), which is not running. If this is the same node, delete "
-        "{}. If it is a new one, start the other first, or give this one a `dir` or `{}` of its own",
-        from, others[0].port, join_path(options_.dir, kOwnersFile), claim.option);
+        "{} belongs to a node with another config file and port ({}), which is not running. If this is the same node, change "
+        "that port in {}. If it is a new one, start the other first, or give this one a `dir` or `{}` of its own",
+        join_path(options_.dir, stopped->names[file]), stopped->port, join_path(options_.dir, kOwnersFile),
+        claim.option);
   }
-  log::warning("This node starts with a copy of {}, because its replica has started first and found that data.",
+  log::warning("This node starts with a copy of {}, because another node has started first and found that data.",
                claim.usual);
   const auto copied = copy_durably(fs_, from, to);
   return copied ? copied : fail("Can't copy {} to {}: {}", from, to, copied.error().text);

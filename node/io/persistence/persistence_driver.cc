@@ -54,6 +54,8 @@ Result<> PersistenceDriver::check_first_files() {
   const std::string path = join_path(options_.dir, options_.dbfilename);
   if (rdb_.has_save_points() && !options_.dbfilename.empty() && context_.files.list(path))
     return fail("dbfilename is a directory: {}", path);
+  // FileClaims::start() has claimed the RDB file, unless that has to wait until it is written.
+  if (!options_.dbfilename.empty()) return options_.appendonly ? aof_.claim() : Result<>();
   return claim_files();
 }
 
