@@ -32,7 +32,8 @@ def snapshot(bench: Bench) -> None:
                 figures = save(bench, server)
             bench.record(BGSAVE, make, **figures)
             server.pause()
-            with bench.attempt(RESTART, make), Server(make, patience=60, dir=server.folder.name, **SHARED_CORES) as restarted:
+            files = {"dir": server.folder.name, "dbfilename": "dump.rdb"}
+            with bench.attempt(RESTART, make), Server(make, patience=60, **files, **SHARED_CORES) as restarted:
                 found = LOADED.search(restarted.log_text())
                 if not found or restarted.call("DBSIZE") != keys:
                     raise Failure(f"{make.name} did not load its snapshot:\n{restarted.log_text()[-2000:]}")
