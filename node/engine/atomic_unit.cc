@@ -5,6 +5,7 @@
 #include "node/engine/evictor.h"
 #include "node/engine/node.h"
 #include "node/engine/site_data.h"
+#include "node/engine/site_writes.h"
 
 namespace holdfast::node {
 namespace {
@@ -58,6 +59,13 @@ bool AtomicUnit::admits(const Request& request) {
 
 void AtomicUnit::refuse(std::string error) {
   if (!refusal_ && call_.keys.undo_log().can_undo()) refusal_ = std::move(error);
+}
+
+void AtomicUnit::check_reply(size_t begin) {
+  if (!call_.node.site().configured) return;
+  const std::string_view replies = call_.reply.buffer();
+  if (begin >= replies.size() || replies[begin] != '-' || !replies.substr(begin).contains(kUnsupportedAtSite)) return;
+  refuse(std::string(replies.substr(begin + 1, replies.size() - begin - 3)));
 }
 
 bool AtomicUnit::finish() {

@@ -29,6 +29,9 @@ class AtomicUnit {
   bool admits(const Request& request);
   // Makes the unit fail as a whole, unless it cannot be undone. The client gets the first such error.
   void refuse(std::string error);
+  // Must follow a script or a queued command, whose reply begins at this offset. Refuses the unit if a site has refused that
+  // part of it, because the rest may be wrong without it.
+  void check_reply(size_t begin);
   const std::optional<std::string>& refusal() const { return refusal_; }
   // Delays something that cannot be undone, such as a message to subscribers, until the unit has succeeded.
   void defer(std::move_only_function<void()> action) { deferred_.push_back(std::move(action)); }

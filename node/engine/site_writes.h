@@ -40,8 +40,10 @@ inline bool is_debug_populate(const Request& request) {
          iequals(request.args[1], "populate");
 }
 
+inline constexpr std::string_view kUnsupportedAtSite = "is not supported with active-active replication, because";
+
 inline std::string unsupported_at_site(std::string_view subject, std::string_view reason) {
-  return fmt::format("ERR {} is not supported with active-active replication, because {}", subject, reason);
+  return fmt::format("ERR {} {} {}", subject, kUnsupportedAtSite, reason);
 }
 
 }  // namespace holdfast::node

@@ -161,3 +161,27 @@ def test_a_site_undoes_its_metadata_too(space: Workspace) -> None:
                     assert not isinstance(run_transaction(client, writes), ReplyError)
         sites.wait_settled()
         assert [virginia("GET", "n"), virginia("HGET", "hash", "c"), virginia("LLEN", "other")] == ["12", "10", 4901]
+
+
+def test_a_call_that_a_site_refuses_undoes_its_unit(space: Workspace) -> None:
+    refused = ["EXPIRE fields 100 GT", "XADD log * a b", "SETBIT bits 1 1", "HSETEX fields EX 100 FIELDS 1 a 1", "BITFIELD bits SET u8 0 1",
+               "APPEND large x"]
+    with Sites(space, "") as sites:
+        paris, _ = sites.start()
+        paris("RPUSH", "jobs", "job")
+        paris("SET", "large", "x" * (MB + 1))
+        with PlainClient(paris.primary.port) as client:
+            for command in refused:
+                reply = client("EVAL", "redis.call('LPOP', 'jobs') redis.call(unpack(ARGV))", 0, *command.split())
+                assert "not supported with active-active" in reply and client("LLEN jobs") == 1, command
+            for command in refused[3:]:
+                assert run_transaction(client, ["LPOP jobs", command]).startswith("EXECABORT") and client("LLEN jobs") == 1, command
+            assert client("EVAL", "redis.pcall('XADD', 'log', '*', 'a', 'b') return redis.call('LPOP', 'jobs')", 0) == "job"
+
+
+def test_a_script_that_catches_its_memory_error_is_undone(space: Workspace) -> None:
+    with PlainClient(space.node("node", "script-memory-limit 8mb\n").port) as client:
+        client("RPUSH jobs job")
+        reply = client("EVAL", "redis.call('LPOP', 'jobs') return pcall(string.rep, 'x', 2e7) and 'done' or 'bad job'", 0)
+        assert reply.endswith("'script-memory-limit'. This command changed nothing.")
+        assert client("EVAL", "return redis.call('LPOP', 'jobs')", 0) == "job"

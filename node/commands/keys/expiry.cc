@@ -52,8 +52,8 @@ void expire_generic(Call& call, ExpiryUnit unit) {
   const auto when = read_moment(call, unit);
   if (!when) return;
   if ((conditions.gt || conditions.lt) && at_site(call)) {
-    return refuse_at_site(call, "An expiry with GT or LT",
-                          "the last change at any site would win, whether it is greater or less");
+    return call.reply.error(unsupported_at_site(
+        "An expiry with GT or LT", "the last change at any site would win, whether it is greater or less"));
   }
   const Entry* entry = call.keys.find(call.db(), key);
   if (entry == nullptr || !wanted(conditions, *entry, *when)) return call.reply.integer(0);

@@ -26,14 +26,20 @@ bool refuse_inside_script(Call& call) {
   return true;
 }
 
-// Lua's error does not say which limit the script has reached. Redis has no such limits, so they must not leave a script half done.
-static void take_memory_error(Call& call, size_t reply_begin, bool found_no_room) {
+using Shortage = lua::State::Shortage;
+
+// Redis has no limits on a script's memory, so they must not leave a script half done. That also holds if pcall has caught the
+// error, which the script may have taken for bad input. Lua's error does not say which limit the script has reached.
+static void take_memory_error(Call& call, size_t reply_begin, Shortage shortage) {
+  if (call.reply.refused()) return;
   const std::string_view reply = std::string_view(call.reply.buffer()).substr(reply_begin);
-  if (call.reply.refused() || !reply.starts_with("-ERR") || !reply.contains("not enough memory script: ")) return;
-  const std::string error =
-      fmt::format("{} The script has reached {}.", reply.substr(1, reply.size() - 3),
-                  found_no_room ? call.node.evictor().hard_limit_text() : "'script-memory-limit'");
+  const bool has_failed = reply.starts_with("-ERR") && reply.contains("not enough memory script: ");
+  if (!has_failed && shortage == Shortage::none) return;
+  const std::string error = fmt::format(
+      "{} The script has reached {}.", has_failed ? reply.substr(1, reply.size() - 3) : "ERR not enough memory.",
+      shortage == Shortage::room ? call.node.evictor().hard_limit_text() : "'script-memory-limit'");
   if (AtomicUnit* whole = AtomicUnit::of(call)) whole->refuse(error + " This command changed nothing.");
+  if (!has_failed) return;
   call.reply.take_back(reply_begin);
   call.reply.error(error);
 }
@@ -57,10 +63,13 @@ void run_program(Call& call, scripting::Interpreter& interpreter, const scriptin
   AtomicUnit unit(call, !rights.read_only);
   const size_t begin = call.reply.buffer().size();
   call.ran_script = true;
-  if (!interpreter.run(program, {words.first(keys), words.subspan(keys)}, running, call.reply))
-    take_memory_error(call, begin, interpreter.state().found_no_room());
-  if (AtomicUnit* whole = AtomicUnit::of(call); whole != nullptr && call.reply.refused())
-    whole->refuse(call.node.evictor().request_refusal());
+  interpreter.state().take_shortage();  // of an earlier compilation
+  const bool succeeded = interpreter.run(program, {words.first(keys), words.subspan(keys)}, running, call.reply);
+  if (const Shortage shortage = interpreter.state().take_shortage(); !succeeded || shortage != Shortage::none)
+    take_memory_error(call, begin, shortage);
+  if (AtomicUnit* whole = AtomicUnit::of(call)) {
+    call.reply.refused() ? whole->refuse(call.node.evictor().request_refusal()) : whole->check_reply(begin);
+  }
   if (!unit.finish()) call.reply.error(*unit.refusal());
   call.error_counted = running.has_counted(std::string_view(call.reply.buffer()).substr(begin));
   // A script that may write can decide not to, on the basis of what it has read.

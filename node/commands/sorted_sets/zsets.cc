@@ -168,9 +168,9 @@ void zadd(Call& call) {
     return call.reply.error("ERR INCR option supports a single increment-element pair");
   }
   if ((options.only_greater || options.only_less) && !options.increment && at_site(call)) {
-    return refuse_at_site(
-        call, "ZADD with GT or LT",
-        "another site's later score would replace a better one. Use ZINCRBY, or add a member for each site");
+    return call.reply.error(unsupported_at_site(
+        "ZADD with GT or LT",
+        "another site's later score would replace a better one. Use ZINCRBY, or add a member for each site"));
   }
   add(call, at, options);
 }

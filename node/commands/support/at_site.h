@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "node/engine/atomic_unit.h"
 #include "node/engine/cell_writes.h"
 #include "node/engine/node.h"
 #include "node/engine/site_writes.h"
@@ -17,13 +16,6 @@ namespace holdfast::node {
 
 // Returns whether a site's refusals apply to this command. They begin before the site records its writes.
 inline bool at_site(const Call& call) { return call.node.site().configured && call.origin == Origin::client; }
-
-// Refuses a command for its options. Its transaction or script is undone, because the rest may be wrong without it.
-inline void refuse_at_site(Call& call, std::string_view subject, std::string_view reason) {
-  const std::string error = unsupported_at_site(subject, reason);
-  if (AtomicUnit* unit = AtomicUnit::of(call)) unit->refuse(error);
-  call.reply.error(error);
-}
 
 // Returns a site's error for editing a string or JSON document of this size in place, if it is too large.
 Result<> check_edit_at_site(uint64_t bytes);

@@ -49,7 +49,9 @@ void run_queued(Call& exec, std::vector<OwnedCommand>& commands, bool may_write)
     OwnedCommand queued = std::move(slot);  // The next command can reuse its memory.
     queued.views(args);
     const memory::TextOffer offer(queued.texts());
+    const size_t reply_begin = exec.reply.buffer().size();
     run_one_queued(exec, unit, args);
+    if (AtomicUnit::of(exec) != nullptr) whole.check_reply(reply_begin);
   }
   if (!whole.finish()) exec.reply.error("EXECABORT Transaction discarded because of: " + *whole.refusal());
   exec.reply_dependence = unit.reply_dependence();

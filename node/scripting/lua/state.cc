@@ -81,15 +81,17 @@ void State::on_growth(GrowthCheck check) { growth_check = std::move(check); }
     lowest_bytes_ = heap;
     collects_early_ = true;
   }
-  found_no_room_ = room == Room::none;
-  return !found_no_room_;
+  if (room == Room::none) shortage_ = Shortage::room;
+  return room != Room::none;
 }
 
 // The text is copied when it grows, and when it becomes a Lua string.
 bool TextLimit::check(size_t size, size_t more) {
   State& state = State::of(stack_);
-  state.found_no_room_ = false;
-  if (size > state.most_memory_) return true;
+  if (size > state.most_memory_) {
+    state.shortage_ = State::Shortage::most_memory;
+    return true;
+  }
   unchecked_ = std::min(size + more + State::kLitter, state.most_memory_);
   const size_t block = size + more + State::kLitter;
   if (!state.may_grow(state.memory_bytes_ + block, block)) stack_.fail("not enough memory");
@@ -161,7 +163,7 @@ void* State::allocate(void* owner, void* block, size_t old_size, size_t new_size
   if (new_size > old_size) {
     const size_t heap = self.memory_bytes_ + (new_size - old_size);
     if (heap > self.most_memory_) {
-      self.found_no_room_ = false;
+      self.shortage_ = Shortage::most_memory;
       return nullptr;
     }
     if (heap / kLitter != self.memory_bytes_ / kLitter && !self.may_grow(heap, new_size)) return nullptr;

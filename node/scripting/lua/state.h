@@ -13,6 +13,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "node/scripting/lua/stack.h"
 
@@ -40,8 +41,9 @@ class State {
   using GrowthCheck = std::function<Room(size_t heap, size_t block)>;
   static void on_growth(GrowthCheck check);
   size_t most_memory() const { return most_memory_; }
-  // Returns whether the last allocation that failed had no room in the process, although most_memory() allowed it.
-  bool found_no_room() const { return found_no_room_; }
+  // Returns what the last allocation that has failed since the previous call would have exceeded.
+  enum class Shortage : uint8_t { none, most_memory, room };
+  Shortage take_shortage() { return std::exchange(shortage_, Shortage::none); }
   void collect_garbage() { lua_gc(state_, LUA_GCCOLLECT, 0); }
   // Returns whether a collection in small steps is under way, or would be worth it. Scripts alone collect their garbage
   // only as they need new memory, so that of a heavy one would stay until others have needed as much.
@@ -135,7 +137,7 @@ class State {
   size_t run_bytes_ = 0;      // allocated since the outermost protect() began, including what has been freed again
   size_t lowest_bytes_ = 0;   // at a growth check, since the last early collection
   bool collects_early_ = false;
-  bool found_no_room_ = false;
+  Shortage shortage_ = Shortage::none;
   bool marker_there_ = false;
   lua_State* state_;
   int run_body_, note_place_, marker_;  // keep()
