@@ -77,6 +77,11 @@ void Handshake::choose_stance(Peer& peer) {
   if (founding && link.stance != Stance::unavailable) return;
 
   Verdict verdict = judge(peer);
+  if (asks_for_data(verdict.stance) && would_purge_kept_keys()) {
+    verdict = {Stance::diverged,
+               "this site could take the peer's data only by deleting the keys that its clients have written, "
+               "also at a site that must keep them"};
+  }
   // Both sites must compare the same two sides, or each could wait for the other.
   if (verdict.compares_sides && link.offered_side != peer.own_traits().side)
     return peer.close_link("the members of this site's dataset have changed");
@@ -117,6 +122,13 @@ Verdict Handshake::judge(Peer& peer) {
   if (!verdict.stale || !site_.accepted_writes) return verdict;
   site_.set_unshared();
   return judge_peer(comparison);
+}
+
+// After an automatic sync, a cache evicts the keys that its clients have written, at all sites.
+bool Handshake::would_purge_kept_keys() const {
+  if (!site_.options.cache || std::ranges::none_of(peers_, &Peer::keeps_keys)) return false;
+  return site_.state.exists() ? site_.state.unshared || site_.accepted_writes
+                              : site_.env.continuity().undelivered.has_value();
 }
 
 std::string_view Handshake::obstacle_to_sync(const Verdict& verdict) const {

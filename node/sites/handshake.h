@@ -36,6 +36,7 @@ class Handshake {
  private:
   void choose_stance(Peer& peer);
   Verdict judge(Peer& peer);
+  bool would_purge_kept_keys() const;
   std::string_view obstacle_to_sync(const Verdict& verdict) const;
   void send_status(Peer& peer);
   void request_data(Peer& donor, Stance stance);

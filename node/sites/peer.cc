@@ -51,6 +51,7 @@ Traits Peer::own_traits() const {
   // Raising maxmemory at one site after another makes no peer evict more than it did.
   const Eviction matched{eviction.scope, std::min(eviction.maxmemory, matched_maxmemory_)};
   Traits traits{eviction, matched.tolerance(), may_give_up_data(site_)};
+  traits.keeps_keys = !site_.options.may_lose_keys();
   for (const auto& [site, report] : site_.state.reports) {
     if (report.standing.is_member() && traits.side.members++ == 0) traits.side.first_member = site;
   }
@@ -60,6 +61,11 @@ Traits Peer::own_traits() const {
 bool Peer::objects_to(const Eviction& eviction) const {
   const std::optional<Traits>& traits = link ? link->traits : reached_traits_;
   return traits && eviction.is_harsher_than(traits->tolerance);
+}
+
+bool Peer::keeps_keys() const {
+  const std::optional<Traits>& traits = link ? link->traits : reached_traits_;
+  return traits && traits->keeps_keys;
 }
 
 Result<uint64_t> Peer::check_greeting(const Greeting& theirs) const {

@@ -83,7 +83,7 @@ class SiteMachine {
   // has extended the key will send it again.
   bool frees_expired(bool memory_is_short) const;
   void free_expired(Key key);
-  // Records that all keys of this database, which is not empty, are about to be deleted.
+  // Records that all keys of this database are about to be deleted.
   void flush_database(int db);
   // Returns false if a flush of so many keys would need metadata for each, and the limit has no room for that.
   bool has_room_for_flush(uint64_t keys) const;
@@ -97,10 +97,9 @@ class SiteMachine {
   void forward(const Publication& publication);
 
   // --- After a cache has taken a peer's data, it evicts the keys that its clients had changed, at all sites.
-  // Returns whether that can happen at the next site link, so that a key which is missing here may still appear.
-  bool may_take_data() const;
-  // These two note a client's write that has no editor, as while there is no site state.
+  // These note a client's write that has no editor, because there is no site state or because it has not found its key.
   void note_change(Key key);
+  void note_miss(Key key);
   void note_flush(int db);
   // Returns a filter of these keys if some can be evicted now.
   const KeyFilter* keys_to_purge();

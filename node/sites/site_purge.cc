@@ -27,9 +27,13 @@ UndeliveredKeys* SiteMachine::undelivered_keys() {
   return keys ? &*keys : nullptr;
 }
 
-bool SiteMachine::may_take_data() const {
-  return continuity_.undelivered &&
-         !std::ranges::all_of(peers_, [](const Peer& peer) { return peer.link && peer.link->exchange; });
+// While all sites exchange their writes, no peer has an old value of a key that is missing here.
+void SiteMachine::note_miss(Key key) {
+  const auto exchanges = [](const Peer& peer) { return peer.link && peer.link->exchange; };
+  if (!continuity_.undelivered || std::ranges::all_of(peers_, exchanges)) return;
+  clients_have_written_ = true;
+  accept_write();
+  continuity_.undelivered->add(key);
 }
 
 void SiteMachine::note_change(Key key) {

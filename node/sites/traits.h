@@ -46,6 +46,7 @@ struct Traits {
   Eviction tolerance;    // for the receiver's eviction
   bool relinks = false;  // The sender gives up its data if it is on the losing side.
   Side side;
+  bool keeps_keys = false;  // The sender is persistent, and has keys that it never evicts.
   bool operator==(const Traits&) const = default;
 };
 

@@ -228,23 +228,26 @@ def test_no_site_evicts_the_keys_that_another_only_reads(space: Workspace, polic
 @pytest.mark.parametrize("listing", ["KEYS", "SCAN"])
 def test_a_cancelled_eviction_does_not_undo_an_invalidation(space: Workspace, listing: str) -> None:
     misses = "GETDEL token; EXPIRE lease 0; EXPIRE price 1000; SET profile new XX; RPUSHX timeline new; ZREMRANGEBYSCORE scores 0 5"
+    misses += "; SMOVE waiting done alice"
     views = {f"view:{i}" for i in range(200)}
     with Sites(space, CACHE + "maxmemory 64mb\nmaxmemory-policy volatile-lru\nsite-metadata-limit 64mb\n") as sites:
         reader, evicting = sites.start()
         sites.wait_merge_version(2)
         run(reader, "MSET token 1 lease 1 price 1 profile 1 kept 1; RPUSH timeline old; RPUSH queue job; ZADD scores 1 old")
+        reader("SADD", "waiting", "alice")
         fill(reader, "view", len(views))
         keys = reader("KEYS", "*")
         pipeline(reader.entry, [("EXPIRE", key, 100_000) for key in keys])
         fill(reader, "lasting", 2000)
+        run(reader, "SELECT 1; SET flushed 1 EX 100000")
         sites.wait_settled()
         with sites.partition(reader):
-            assert reader("TOUCH", *keys) == len(keys)
+            assert reader("TOUCH", *keys) == len(keys) and run(reader, "SELECT 1; TOUCH flushed")[1] == 1
             for batch in itertools.count():
                 pipeline(evicting.entry, [("SET", f"page:{batch}:{i}", "v" * 100_000, "EX", 1000) for i in range(50)])
-                if evicting("EXISTS", *keys) == 0:
+                if evicting("EXISTS", *keys) == run(evicting, "SELECT 1; DBSIZE")[1] == 0:
                     break
-            run(evicting, f"{misses}; LPOP queue; GET kept")
+            run(evicting, f"{misses}; LPOP queue; GET kept; SELECT 1; FLUSHDB")
             listed = evicting("KEYS", "view:*") if listing == "KEYS" else scan(evicting, "view:*")
             assert sorted(listed) == sorted(views)
             assert evicting("DEL", *listed, *evicting("KEYS", "page:*")) > 0
@@ -252,6 +255,23 @@ def test_a_cancelled_eviction_does_not_undo_an_invalidation(space: Workspace, li
         sites.wait_settled()
         for site in sites:
             assert [key for key in sorted(keys) if site("EXISTS", key)] == ["kept", "queue"]
+            assert run(site, "SELECT 1; DBSIZE")[1] == 0
+
+
+def test_an_extension_does_not_undo_a_write_that_found_its_key_expired(space: Workspace) -> None:
+    keys = ["token", "lease", "profile", "kept"]
+    with Sites(space, CACHE) as sites:
+        paris, virginia = sites.start()
+        sites.wait_merge_version(2)
+        pipeline(paris.entry, [("SET", key, "old", "EX", 100_000) for key in keys])
+        sites.wait_settled()
+        with sites.partition(paris):
+            pipeline(virginia.entry, [("PEXPIRE", key, 1) for key in keys])
+            poll(lambda: virginia("EXISTS", *keys) == 0, 30, "the keys have expired")
+            pipeline(paris.entry, [("EXPIRE", key, 200_000) for key in keys])
+            run(virginia, "GETDEL token; EXPIRE lease 0; SET profile new XX; GET kept")
+        sites.wait_settled()
+        assert [site("MGET", *keys) for site in sites] == [[None, None, None, "old"]] * 2
 
 
 def test_a_key_from_a_catch_up_is_as_idle_as_at_its_own_site(space: Workspace) -> None:

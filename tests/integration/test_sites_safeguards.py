@@ -234,6 +234,25 @@ def test_a_returning_peer_does_not_undo_the_writes_of_a_restarted_cache(space: W
         assert pipeline(paris.entry, [("SELECT", 1), ("DBSIZE",)]) == ["OK", 0]
 
 
+@pytest.mark.parametrize("has_written", [False, True])
+def test_a_restarted_cache_deletes_nothing_at_a_persistent_peer(space: Workspace, has_written: bool) -> None:
+    with Sites(space, CACHE + "site-start-timeout 100\n") as sites:
+        sites.all[0].conf += AOF
+        paris, virginia = sites.start()
+        paris("SADD", "users", "alice", "bob")
+        sites.wait_settled()
+        with sites.partition(paris):
+            virginia.kill(lose_files=True)
+            virginia.start().wait_whole()
+            virginia("SADD" if has_written else "SISMEMBER", "users", "carol")
+        if has_written:
+            poll(lambda: "state=diverged" in virginia.primary.cli("INFO", "sites"), 60, "the sites have diverged", 0.05)
+            assert virginia("SMEMBERS", "users") == ["carol"]
+            virginia("SITE", "JOIN", "paris")
+        sites.wait_settled()
+        assert [sorted(site("SMEMBERS", "users")) for site in sites] == [["alice", "bob"]] * 2
+
+
 EVICTING = f"{AOF}{LRU}maxmemory 64mb\nsite-metadata-limit 100kb\nsite-start-timeout 100\n"
 
 

@@ -45,8 +45,6 @@ class SiteDataset final : public SiteData, private ExpiryGuard {
   // Returns the time that the site's primaries have announced since the data was loaded.
   const sites::TimeEstimate& announced_time() const { return announced_time_; }
   void time_announced(WallTime time);
-  // Returns whether this key is missing because of an eviction which another site may still cancel.
-  bool may_return(sites::Key key) { return may_return(key, store().open(key).header()); }
   // Returns a replica's copy of what its primary shares. It is dropped with the data or the site state.
   std::optional<sites::UndeliveredKeys>& undelivered_copy() { return undelivered_copy_; }
 

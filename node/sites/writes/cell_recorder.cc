@@ -7,6 +7,7 @@
 
 #include "common/base/text.h"
 #include "node/engine/node.h"
+#include "node/keyspace/site_tables.h"
 #include "node/sites/lists/list_positions.h"
 #include "node/sites/site_machine.h"
 #include "node/sites/store/site_dataset.h"
@@ -34,7 +35,7 @@ template <class Visit>
 void for_each_target(const Call& call, const Visit& visit) {
   using namespace command;
   const CommandSpec& spec = *call.command.spec;
-  const bool may_pop = (spec.categories & (kList | kSet | kSortedSet)) != 0;
+  const bool may_pop = (spec.categories & (kList | kSet | kSortedSet)) != 0 && spec.name != "smove";
   bool is_later = false;
   for (const int at : call.request.key_positions()) {
     const uint16_t flags = flags_of_key(spec, call.args, at, std::exchange(is_later, true));
@@ -90,13 +91,18 @@ void CellRecorder::run_without_state(Call& call) {
   call.node.effects().release();
 }
 
-// A write such as GETDEL or SET with XX does nothing to a missing key. If a cancelled eviction or a site sync could bring
-// back the value that it has missed, it counts as a deletion.
+// A write such as GETDEL or SET with XX does nothing to a missing key. It counts as a deletion if the value that it has missed
+// could return, because another site extends its expiry or cancels its eviction, or because this site takes a peer's data.
 void CellRecorder::confirm_misses(const Call& call) {
   sites::SiteMachine& machine = *dataset_.machine();
-  for_each_target(call, [&](std::string_view key) {
-    if (keys_.find_raw(named_.db, key) != nullptr) return;
-    if (machine.may_take_data() || dataset_.may_return({named_.db, key})) machine.edit(name(key)).discard();
+  for_each_target(call, [&](std::string_view name_of_key) {
+    if (find(name_of_key) != nullptr) return;
+    const sites::Key key{named_.db, name_of_key};
+    if (sites::load_header(dataset_.store().open(key).header(), dataset_.state().horizon()).is_evicted()) {
+      machine.edit(name(name_of_key)).discard();
+    } else {
+      machine.note_miss(key);
+    }
   });
 }
 
@@ -205,7 +211,10 @@ void CellRecorder::before_flush(int db) {
   machine.note_flush(db);
   if (!machine.tracks_writes()) return;
   has_flushed_ = true;
-  if (keys_.key_count(db) > 0) machine.flush_database(db);
+  // A database without keys may still have evicted ones, which another site could restore.
+  const Keyspace* tables = keys_.site_tables();
+  if (keys_.key_count(db) > 0 || (tables != nullptr && tables->key_count(metadata_table(db)) > 0))
+    machine.flush_database(db);
   dataset_.positions().flush(db);
 }
 
