@@ -1,5 +1,6 @@
-"""The tidy rule `private` tells a library's internals from its public interface and from Holdfast's own code."""
+"""The tidy rule `private` tells a library's internals from other code, and the rule `ceilings` notices growth."""
 
+import pathlib
 import sys
 
 import pytest
@@ -8,6 +9,7 @@ import harness
 
 sys.path.insert(0, str(harness.ROOT / "tests/tidy"))
 
+import ceilings  # noqa: E402
 import check  # noqa: E402
 
 pytestmark = pytest.mark.ours
@@ -40,3 +42,16 @@ def test_a_librarys_internals_are_reported(breaches, line):
 ])
 def test_other_code_is_accepted(breaches, line):
     assert breaches(line) == []
+
+
+@pytest.mark.parametrize("unit, size", [("lines", 3), ("words", 5)])
+def test_a_ceiling_counts_all_matching_files_below_its_directories(tmp_path: pathlib.Path, unit: str, size: int) -> None:
+    (tmp_path / "docs/guides").mkdir(parents=True)
+    for name, text in {"docs/a.md": "one two\n\n", "docs/guides/b.md": "three four five\n", "docs/c.txt": "no\n", "d.md": "no\n"}.items():
+        (tmp_path / name).write_text(text)
+
+    def breaches_of(most: int) -> list[str]:
+        return list(ceilings.breaches(tmp_path, [ceilings.Ceiling("the manual", ("docs",), (".md",), unit, most)]))
+
+    assert breaches_of(size) == []
+    assert breaches_of(size - 1) == [f"tests/tidy/ceilings.py:1: the manual has {size} {unit}, but its ceiling is {size - 1}"]
