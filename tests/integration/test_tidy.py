@@ -1,4 +1,4 @@
-"""The tidy rule `private` tells a library's internals from other code, and the rule `ceilings` notices growth."""
+"""The tidy rule `private` tells a library's internals from other code, and the rules `ceilings` and `excuses` notice growth."""
 
 import pathlib
 import sys
@@ -11,6 +11,7 @@ sys.path.insert(0, str(harness.ROOT / "tests/tidy"))
 
 import ceilings  # noqa: E402
 import check  # noqa: E402
+import excuses  # noqa: E402
 
 pytestmark = pytest.mark.ours
 
@@ -55,3 +56,21 @@ def test_a_ceiling_counts_all_matching_files_below_its_directories(tmp_path: pat
 
     assert breaches_of(size) == []
     assert breaches_of(size - 1) == [f"tests/tidy/ceilings.py:1: the manual has {size} {unit}, but its ceiling is {size - 1}"]
+
+
+@pytest.mark.parametrize("listing, code, most, expected", [
+    ("late: A write is lost.", 'if (late && excuse("late")) return;  // not excuse(other)', 1, []),
+    ("late: A write is lost.", 'excuse("late");', 0, ["have 1 excuses, but may have only 0"]),
+    ("late: A write is lost.", "", 1, ["nothing uses the excuse late"]),
+    ("late: A write is lost.\nlate: Another is lost.", 'excuse("late");', 2, ["already taken"]),
+    ("late", "", 1, ["expected `name: "]),
+    ("", 'excuse("late");', 1, ["needs a literal name"]),
+    ("", "excuse(name);", 1, ["needs a literal name"]),
+])
+def test_excuses_match_their_list(tmp_path: pathlib.Path, listing: str, code: str, most: int, expected: list[str]) -> None:
+    directory = tmp_path / "tests/simulation/group"
+    directory.mkdir(parents=True)
+    (directory / "excuses.txt").write_text(listing)
+    (directory / "world.cc").write_text(code)
+    for breach, text in zip(excuses.breaches(tmp_path, most), expected, strict=True):
+        assert text in breach

@@ -25,8 +25,8 @@ function(simulator name directory)
   target_link_libraries(test_${name} PRIVATE simulation_kit ${ARGN} GTest::gtest_main)
 endfunction()
 
-simulation_library(simulation_kit SOURCES kit/network.cc kit/seeds.cc kit/simulation.cc kit/sockets.cc kit/wires.cc
-                   LIBRARIES common_base common_time GTest::gtest)
+simulation_library(simulation_kit SOURCES kit/excuses.cc kit/network.cc kit/seeds.cc kit/simulation.cc kit/sockets.cc
+                   kit/wires.cc LIBRARIES common_base common_time GTest::gtest)
 
 # The sentinel processes, and a model of Redis as they see it.
 set(sentinel_sources sentinel/data_node.cc sentinel/planted_faults.cc sentinel/sentinel_process.cc

@@ -13,6 +13,7 @@
   format      all C++ is as clang-format-22 writes it (`clang-format-22 -i FILE` fixes a file)
   types       mypy finds nothing in the Python outside tests/, and new files there have annotations
   ceilings    the product, its failover core and the manual are no larger than ceilings.py allows
+  excuses     each excuse of a simulator is explained in its directory, and there are no more than excuses.py allows
   sizes       files over 500 lines are listed, as a warning
 
 `check.py <rule>...` runs only those.
@@ -28,6 +29,7 @@ import sys
 import tempfile
 
 import ceilings
+import excuses
 import merged_names
 import private_names
 
@@ -285,7 +287,7 @@ def check_types():
 RULES = {
     "arrows": check_arrows, "homes": check_homes, "docs": check_docs, "skips": check_skips, "words": check_words, "sizes": check_sizes,
     "format": check_format, "types": check_types, "private": check_private, "ceilings": lambda: ceilings.breaches(ROOT),
-    "headers": check_headers, "merged": lambda: merged_names.check(ROOT),
+    "headers": check_headers, "merged": lambda: merged_names.check(ROOT), "excuses": lambda: excuses.breaches(ROOT),
 }
 
 

@@ -2,6 +2,7 @@
 #include <gtest/gtest-spi.h>
 #include <gtest/gtest.h>
 
+#include "tests/simulation/kit/excuses.h"
 #include "tests/simulation/kit/seeds.h"
 
 namespace holdfast::simulation {
@@ -35,6 +36,11 @@ TEST(Kit, ReportsAFailingSeedWithItsTrace) {
 TEST(Kit, APlantedFaultMustBeFoundForTheRightReason) {
   EXPECT_NONFATAL_FAILURE(expect_found({1, 2}, {"is lost"}, fail_in_seed_three), "not found in 2 seeds");
   EXPECT_NONFATAL_FAILURE(expect_found({1, 3}, {"voted twice"}, fail_in_seed_three), "another reason");
+}
+
+TEST(Kit, CountsEachUseOfAnExcuse) {
+  EXPECT_TRUE(excuse("twice") && excuse("once") && excuse("twice"));
+  EXPECT_EQ(excuse_counts(), (ExcuseCounts{{"once", 1}, {"twice", 2}}));
 }
 
 TEST(Kit, AStallPostponesATimerAndACrashCancelsIt) {
