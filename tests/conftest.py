@@ -9,6 +9,7 @@ import pathlib
 import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "integration/support"))
+pytest.register_assert_rewrite("comparisons")
 
 import harness  # noqa: E402
 import tiers  # noqa: E402

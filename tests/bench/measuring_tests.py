@@ -26,13 +26,13 @@ class Group:
 
 GROUPS = {
     "small-shapes": Group(
-        "integration/test_small_shapes.py",
+        "integration/node/test_small_shapes.py",
         {"HOLDFAST_SHAPE_SIZES": "1,3,10,30,100,250,500"},
         "Bytes of `used_memory` per key for Holdfast/Redis 8.8/Valkey 9.1, by the length of values or members and their number.",
         ("", "1", "3", "10", "30", "100", "250", "500"),
     ),
     "failover-timeouts": Group(
-        "integration/test_failover_time.py",
+        "integration/failover/test_failover_time.py",
         {"HOLDFAST_FAILOVER_ROUNDS": "20", "HOLDFAST_FAILOVER_REDIS_ROUNDS": "3"},
         "The write outage when the primary dies, with three sentinels and two replicas. The fault is `kill -9` or SIGSTOP, and the number after "
         "it is `down-after-milliseconds`. Times are in milliseconds from the fault to the first accepted write, **minus that timeout**. They can be "
@@ -40,14 +40,14 @@ GROUPS = {
         ("fault", "", "median", "min", "max", "rounds"),
     ),
     "mass-failover": Group(
-        "integration/test_mass_failover.py",
+        "integration/failover/test_mass_failover.py",
         {"HOLDFAST_MASS_PRIMARIES": "20"},
         "The write outage in milliseconds when many primaries under the same three sentinels are killed at once, minus the "
         "`down-after-milliseconds` of 1000.",
         ("", "primaries", "median", "last"),
     ),
     "planned-failover": Group(
-        "integration/test_planned_failover.py",
+        "integration/failover/test_planned_failover.py",
         {"HOLDFAST_PLANNED_ROUNDS": "20"},
         "`SENTINEL FAILOVER` while 8 persistent connections send 2,000 writes per second: the write pause in milliseconds, and the number of "
         "acknowledged and lost writes. Each row names the sentinels and then the nodes. Redis nodes wait for a replica's acknowledgement, which "
@@ -68,7 +68,7 @@ GROUPS = {
         ("library", "first write at the new primary", "read back from a replica"),
     ),
     "cluster-failover": Group(
-        "integration/test_cluster_failover_time.py",
+        "integration/cluster/test_cluster_failover_time.py",
         {"HOLDFAST_CLUSTER_ROUNDS": "10", "HOLDFAST_CLUSTER_REDIS_ROUNDS": "3"},
         "The write outage of one shard in a cluster of three, each with one replica. The number after the fault is `cluster-node-timeout`. Times "
         "are in milliseconds from `kill -9` to the first accepted write, **minus that timeout**. The `fast` row uses `cluster-fast-failover` and "
@@ -76,7 +76,7 @@ GROUPS = {
         ("fault", "", "median", "min", "max", "rounds"),
     ),
     "strict-failover": Group(
-        "integration/test_strict_cost.py::test_what_a_fault_costs",
+        "integration/failover/test_strict_cost.py::test_what_a_fault_costs",
         {"HOLDFAST_STRICT_ROUNDS": "8"},
         "The write pause in milliseconds, with three nodes, three sentinels and 2,000 writes per second. For `kill -9` and the network partition "
         "alike, the `down-after-milliseconds` of 1000 is subtracted. The partition isolates the primary with one sentinel and one of three "
@@ -84,7 +84,7 @@ GROUPS = {
         ("fault", "", "rounds", "median", "max", "acknowledged writes", "lost"),
     ),
     "trunks": Group(
-        "integration/test_trunk_cost.py::test_what_a_request_costs",
+        "integration/proxy/test_trunk_cost.py::test_what_a_request_costs",
         {"HOLDFAST_PROXY_ROUNDS": "5"},
         "CPU time per request in µs, of the primary + the proxies, as medians. In parentheses are the primary's time and the sum, relative to the "
         "faster peer on direct connections. Each primary has two replicas and an AOF, and Holdfast's is in strict mode. It has one core, and all "
@@ -92,14 +92,14 @@ GROUPS = {
         ("", "SET, 50 clients", "GET, 50 clients", "SET, 500 clients", "SET, pipeline 16", "SET, 1 client"),
     ),
     "trunk-latency": Group(
-        "integration/test_trunk_cost.py",
+        "integration/proxy/test_trunk_cost.py",
         {"HOLDFAST_PROXY_ROUNDS": "5", "PYTEST_ADDOPTS": "-k latency"},
         "The p99 latency in µs of 2,000 small GETs per second from 50 clients of one proxy, as medians, and relative to a connection for each "
         "client. The goal beside another client is a ratio of 2. Packets are lost in both directions between the proxy and the node.",
         ("", "proxy-trunks 0", "proxy-trunks 1", "proxy-trunks 4"),
     ),
     "proxy-haproxy": Group(
-        "integration/test_proxy_cost.py::test_what_a_request_costs",
+        "integration/proxy/test_proxy_cost.py::test_what_a_request_costs",
         {"HOLDFAST_PROXY_ROUNDS": "5"},
         "CPU time per request in µs, through the proxy/through HAProxy in TCP mode, followed by the median ratio within a round. Values have 64 "
         "bytes, and the group is in plain mode with one replica. The proxy or HAProxy has one core, and the nodes share the other with the load "
@@ -107,7 +107,7 @@ GROUPS = {
         ("", "proxy", "primary", "replica", "1000 requests/s"),
     ),
     "proxy-clients": Group(
-        "integration/test_proxy_cost.py::test_what_many_clients_cost",
+        "integration/proxy/test_proxy_cost.py::test_what_many_clients_cost",
         {"HOLDFAST_PROXY_ROUNDS": "5"},
         "Many clients of one proxy in front of three nodes in strict mode. Memory is the growth of the resident size, without the kernel's socket "
         "buffers. The time to resume runs from `kill -9` until the last client is served, so it includes the failover with `fast-down`. The goals "
@@ -116,14 +116,14 @@ GROUPS = {
         ("", "clients", "proxy", "HAProxy"),
     ),
     "hot-keys": Group(
-        "integration/test_top.py::test_top_beside_redis_cli",
+        "integration/command/test_top.py::test_top_beside_redis_cli",
         {"HOLDFAST_TOP_KEYS": "1000000"},
         "The time to find one hot key, which a client reads about 5,000 times a second. The server's CPU time includes that load. `top` measures "
         "for one second, however many keys there are. `redis-cli --hotkeys` scans them all, and needs an LFU eviction policy.",
         ("", "keys", "seconds", "server CPU, s", "names the client"),
     ),
     "sentinel-scale": Group(
-        "integration/test_sentinel_scale.py",
+        "integration/failover/test_sentinel_scale.py",
         {"HOLDFAST_SCALE_PRIMARIES": "1000"},
         "One sentinel monitors 1,000 simulated primaries with 2,000 replicas. Then nine primaries die. The last two columns give the milliseconds "
         "until each event, minus `down-after-milliseconds`, as median (range).",

@@ -22,6 +22,7 @@ from harness import poll
 COUNT = int(os.environ.get("HOLDFAST_JOBS", "10000"))  # slower libraries take a part of them
 PATIENCE = 180 * max(1, COUNT / 10000)
 MODES = [pytest.param(False, id="plain"), pytest.param(True, id="strict", marks=pytest.mark.ours)]  # for `strict`
+TICKS = 40
 
 
 class Program:

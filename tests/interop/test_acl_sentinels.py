@@ -9,7 +9,7 @@ import redis
 
 from differential import Bare
 from harness import REDIS, SLOW, Workspace, poll
-from test_sentinel import NAME
+from watching import NAME
 
 OPERATOR = "user operator on >op ~* &* +@all\nuser default off\n"
 # Towards nodes: the permissions that Redis documents for a sentinel's user.

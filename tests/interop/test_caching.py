@@ -14,7 +14,7 @@ import pytest
 from differential_tracking import CHANNEL, Hearing
 from harness import Group, poll
 from jobs import Failover
-from test_clients import node_script
+from node_scripts import node_script
 
 SEED = int(os.environ.get("HOLDFAST_CACHING_SEED", "1"))
 READERS = {"ioredis", "ioredis with BCAST", "ioredis with OPTIN", "ioredis with NOLOOP", "node-redis"}

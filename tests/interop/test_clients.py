@@ -20,9 +20,9 @@ import redis.sentinel
 from bench_rows import record
 from certificates import Certificates
 from harness import ROOT, SLOW, Group, poll, time_limit
+from node_scripts import node_script
 
 HERE = pathlib.Path(__file__).resolve().parent
-both_protocols = pytest.mark.parametrize("resp2", [False, True], ids=["resp3", "resp2"])
 
 
 class PythonClient:
@@ -100,13 +100,6 @@ class ProcessClient:
     def stop(self):
         assert self._process.running(), self._process.log()[-2000:]
         self._process.stop()
-
-
-def node_script(package, script, resp2=False):
-    """Returns the command that runs a script. Its libraries use their default protocol, RESP3, unless `resp2` is set (protocol.js)."""
-    if not (HERE / "node_modules" / package).exists():
-        pytest.fail(f"{package} is not installed: run `npm ci` in tests/interop (tests/run does)")
-    return [*(["env", "HOLDFAST_RESP2=1"] if resp2 else []), "node", HERE / script]
 
 
 class IoredisClient(ProcessClient):

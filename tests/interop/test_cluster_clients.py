@@ -19,7 +19,7 @@ import pytest
 import tiers
 from cluster import Cluster, info, node_id
 from harness import HOLDFAST, REDIS, poll
-from test_clients import node_script
+from node_scripts import node_script
 
 HERE = pathlib.Path(__file__).resolve().parent
 FAILOVERS = int(os.environ.get("HOLDFAST_CLUSTER_FAILOVERS", "3"))

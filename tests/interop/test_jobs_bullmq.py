@@ -8,9 +8,8 @@ import pytest
 
 import jobs
 from harness import Group
-from test_clients import both_protocols, node_script
-
-TICKS = 40
+from jobs import TICKS
+from node_scripts import both_protocols, node_script
 
 
 @both_protocols

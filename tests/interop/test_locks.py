@@ -13,7 +13,7 @@ import redis.sentinel
 
 from harness import Group, poll
 from jobs import Failover
-from test_clients import node_script
+from node_scripts import node_script
 
 
 class RedisPy:

@@ -3,7 +3,7 @@
 import pytest
 
 from harness import poll
-from test_replication_options import PLAIN, Primary
+from replicas import PLAIN, Primary
 
 pytestmark = pytest.mark.ours
 

@@ -22,8 +22,8 @@ import jobs
 import tiers
 from client_sites import LoopbackSite, Site, WholeSite, url_of
 from harness import Workspace, poll
-from test_clients import both_protocols, node_script
-from test_jobs_bullmq import TICKS
+from jobs import TICKS
+from node_scripts import both_protocols, node_script
 from whole_group import WHOLE
 
 pytestmark = pytest.mark.ours

@@ -13,7 +13,7 @@ import urllib.request
 import pytest
 
 from harness import REDIS, poll, time_limit
-from test_replication_options import PLAIN, Primary, fall_behind, follow, in_sync, replication
+from replicas import PLAIN, Primary, fall_behind, follow, in_sync, replication
 
 
 def starts(primary):

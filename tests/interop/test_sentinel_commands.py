@@ -11,7 +11,7 @@ import pytest
 
 from differential import Bare
 from harness import REDIS, Workspace, poll
-from test_sentinel import NAME, Events
+from watching import NAME, Events
 
 NODE = 'save ""\nrepl-diskless-sync-delay 0\n'
 # Times and counts of the moment, by field.

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from harness import ROOT, Workspace, free_port, patience, poll
+from node_scripts import node_script
 from sites import Site, Sites
-from test_clients import node_script
 
 pytestmark = pytest.mark.ours
 LIMITERS = {"django": ["fixed-window", "moving-window"], "express": ["fixed-window"], "express-resp2": ["fixed-window"]}

@@ -14,9 +14,9 @@ import pytest
 import jobs
 from failing_group import PATIENT_MS
 from harness import Workspace, patience, poll
+from node_scripts import node_script
 from site_traffic import INVALIDATE, Routine, Traffic, Worker
 from sites import Site, Sites, pipeline
-from test_clients import node_script
 
 pytestmark = [pytest.mark.ours, pytest.mark.long]
 SECONDS, RATE = int(os.environ.get("HOLDFAST_OUTAGE_SECONDS", "40")), int(os.environ.get("HOLDFAST_OUTAGE_RATE", "2000"))

@@ -19,19 +19,19 @@ step(guarantees 20 NEEDS processes timing slow-cases RUN [=[
   "$PYTHON" tests/integration/support/guarantees.py "$LOGS"/{integration,processes,timing,slow-cases}.xml]=])
 step(io-threads 20 NEEDS build-dev RUN [=[
   HOLDFAST_IO_THREADS=3 pytest_by_file dev \
-    tests/integration/test_{connections,during_a_load,last_writes,memory_limits,proxy_links,strict_replies,tls}.py]=])
+    tests/integration/*/test_{connections,during_a_load,last_writes,memory_limits,proxy_links,strict_replies,tls}.py]=])
 step(proxy-sockets 20 WAITS NEEDS build-dev RUN [=[
-  HOLDFAST_DEFAULT_TRUNKS=0 pytest_by_file dev --tier quick tests/integration/test_proxy*.py
-  HOLDFAST_DEFAULT_TRUNKS=0 pytest_by_file dev --tier ci -m 'not ci and not timing' tests/integration/test_proxy_{drain,links,takeover}.py]=])
+  HOLDFAST_DEFAULT_TRUNKS=0 pytest_by_file dev --tier quick tests/integration/proxy/test_proxy*.py
+  HOLDFAST_DEFAULT_TRUNKS=0 pytest_by_file dev --tier ci -m 'not ci and not timing' tests/integration/proxy/test_proxy_{drain,links,takeover}.py]=])
 step(promtool 10 NEEDS build-dev RUN [=[
   GTEST_FILTER='*Promtool*' ctest --test-dir build/dev -R '_metrics$' --no-tests=error --output-on-failure]=])
-step(package 20 WAITS NEEDS build-dev RUN "pytest dev --no-skips tests/integration/test_package_smoke.py")
+step(package 20 WAITS NEEDS build-dev RUN "pytest dev --no-skips tests/integration/packaging/test_package_smoke.py")
 
 # Like the release build, this one compiles each directory by itself. It finds a missing #include that merged directories hide.
 step(build-asan 60 COMPUTES RUN "build asan servers test_fuzz_replay")
 step(asan 20 NEEDS build-asan RUN [=[
   ctest --test-dir build/asan -R test_fuzz_replay --no-tests=error --output-on-failure
-  HOLDFAST_SLOW=4 pytest asan -n 2 tests/integration/test_{bad_input,failover_time}.py]=])
+  HOLDFAST_SLOW=4 pytest asan -n 2 tests/integration/*/test_{bad_input,failover_time}.py]=])
 
 step(simulators 40 COMPUTES NEEDS build-dev RUN "HOLDFAST_SIM_SEEDS=500 gtest dev simulator")
 

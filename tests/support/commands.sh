@@ -8,7 +8,7 @@ unset PYTHONDONTWRITEBYTECODE
 readonly PYTHON=/usr/bin/python3 LOGS=$PWD/build/logs
 # These are all tests with real processes, except those of the packages and the image, which have steps of their own.
 # shellcheck disable=SC2034
-readonly SUITE=(tests/integration tests/interop --ignore=tests/integration/test_{package,package_proxy,package_smoke,upgrading,image}.py)
+readonly SUITE=(tests/integration tests/interop --ignore=tests/integration/packaging/test_{package,package_proxy,package_smoke,upgrading,image}.py)
 mkdir -p "$LOGS"
 
 # usage <script>: prints the comment at its top.
@@ -72,5 +72,5 @@ kubernetes() {
 image() {
   rm -rf build/image-base
   tests/support/image_base build/image-base
-  HOLDFAST_LONG=1 HOLDFAST_IMAGE_BASE=$PWD/build/image-base pytest "$1" --no-skips tests/integration/test_image.py
+  HOLDFAST_LONG=1 HOLDFAST_IMAGE_BASE=$PWD/build/image-base pytest "$1" --no-skips tests/integration/packaging/test_image.py
 }
