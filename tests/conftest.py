@@ -3,8 +3,10 @@
 --kind redis runs the same tests against Debian's redis-server and redis-sentinel: it proves the tests, not us.
 """
 
-import sys
+import contextlib
 import pathlib
+import sys
+from collections.abc import Iterator
 
 import pytest
 
@@ -104,3 +106,10 @@ def space(kind, request):
         workspace.print_logs()
     complaints = workspace.close()
     assert not complaints, "\n".join(complaints)
+
+
+@pytest.fixture
+def ends(space: harness.Workspace) -> Iterator[contextlib.ExitStack]:
+    """Depends on `space`, so that it is closed while the servers still run."""
+    with contextlib.ExitStack() as stack:
+        yield stack

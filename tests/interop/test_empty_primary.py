@@ -3,8 +3,8 @@
 import pytest
 
 from harness import REDIS, poll
+from replicas import PLAIN
 
-PLAIN = 'save ""\nrepl-diskless-sync-delay 0\n'
 GUARD = PLAIN + "replica-guard-empty-primary yes\n"
 
 

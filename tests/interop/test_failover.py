@@ -8,28 +8,16 @@ import pytest
 import redis
 
 from harness import REDIS, free_port, poll, time_limit
+from replicas import PLAIN, follows, replication
 
-PLAIN = 'save ""\nrepl-diskless-sync-delay 0\n'
 PAIRS = [(None, REDIS), (REDIS, None), (None, None)]
 PAIR_NAMES = ["ours-to-redis", "redis-to-ours", "ours-to-ours"]
-
-
-def replication(node):
-    return node.info("replication")
-
-
-def in_step(node, primary):
-    mine, its = replication(node), replication(primary)
-    return (
-        mine["role"] == "slave" and mine["master_link_status"] == "up" and mine["master_port"] == primary.port
-        and mine["master_repl_offset"] == its["master_repl_offset"] and mine["master_replid"] == its["master_replid"]
-    )
 
 
 def pair(space, kinds, conf=PLAIN):
     primary = space.node("primary", conf, kind=kinds[0])
     replica = space.node("replica", conf + f"replicaof 127.0.0.1 {primary.port}\n", kind=kinds[1])
-    poll(lambda: in_step(replica, primary), 20, "in step")
+    poll(lambda: follows(replica, primary), 20, "in step")
     poll(lambda: replication(primary).get("slave0", {}).get("state") == "online", 20, "online")  # with its first acknowledgement
     return primary, replica
 
@@ -102,7 +90,7 @@ def test_planned_switch_loses_no_write_and_needs_no_full_resync(space, kinds):
         counts = {}
         for writer in writers:
             counts.update(writer.finish())
-    poll(lambda: in_step(replica, primary), 20, "in step")
+    poll(lambda: follows(replica, primary), 20, "in step")
     assert len(counts) > 100
     for node in nodes:
         with node.client() as client:
@@ -123,7 +111,7 @@ def test_switch_among_ours_holds_writes_up_for_a_moment(space):
             began = time.monotonic()
             with old.client() as client:
                 client.execute_command("FAILOVER")
-            poll(lambda: in_step(old, new) or replication(new)["role"] == "master" and
+            poll(lambda: follows(old, new) or replication(new)["role"] == "master" and
                  replication(old)["master_link_status"] == "up", 10, "switched", interval=0.005)
             time_limit(time.monotonic() - began < 5)
     finally:
@@ -200,7 +188,7 @@ def test_writes_wait_while_the_replica_catches_up(space, kind):
         assert replication(primary)["role"] == "master"
         assert client.set("free", 2)
     replica.resume()
-    poll(lambda: in_step(replica, primary), 20, "in step again")
+    poll(lambda: follows(replica, primary), 20, "in step again")
 
 
 @pytest.mark.parametrize("kind", [None, REDIS], ids=["ours", "redis"])
@@ -281,7 +269,7 @@ def test_forced_onto_a_replica_that_lacks_writes_makes_it_the_truth(space, kinds
             link.stalled = True
             client.set("lost", 1)
             client.execute_command("FAILOVER", "TO", "127.0.0.1", replica.port, "TIMEOUT", 200, "FORCE")
-        poll(lambda: in_step(primary, replica), 20, "switched")
+        poll(lambda: follows(primary, replica), 20, "switched")
         for node in (primary, replica):
             with node.client() as client:
                 assert client.exists("lost") == 0 and client.get("kept") == "1"

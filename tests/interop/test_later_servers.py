@@ -17,9 +17,9 @@ from border_values import MISREAD_LENGTHS, PACKED, contents, drain, expect_same,
 from harness import HOLDFAST, REDIS, poll, rewrites_done
 from newer_servers import newer_server
 from peers import EVERY, RELEASES
+from replicas import PLAIN
 
 pytestmark = pytest.mark.ours
-PLAIN = 'save ""\nrepl-diskless-sync-delay 0\n'
 LOGGED = PLAIN + "appendonly yes\nauto-aof-rewrite-percentage 0\n"
 SEED = int(os.environ.get("HOLDFAST_BORDERS_SEED", "1"))
 every_peer = pytest.mark.parametrize("peer", EVERY, indirect=True)

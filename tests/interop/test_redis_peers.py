@@ -8,6 +8,7 @@ import random
 import pytest
 
 from harness import REDIS, Group, failover_timeout, poll, rewrites_done
+from replicas import link_is_up
 
 PLAIN = "save \"\"\n"
 
@@ -43,10 +44,6 @@ def check(client, expected):
     client.execute_command("SELECT", 0)
 
 
-def in_sync(node):
-    return node.info("replication").get("master_link_status") == "up"
-
-
 def offsets_agree(*nodes):
     return len({n.info("replication")["master_repl_offset"] for n in nodes}) == 1
 
@@ -59,7 +56,7 @@ def test_full_sync_then_stream_then_partial_resync(space, primary_kind, replica_
     with primary.client(single_connection_client=True) as client:
         expected = fill(client)
         replica = space.node("replica", PLAIN + f"replicaof 127.0.0.1 {primary.port}\n", kind=replica_kind)
-        poll(lambda: in_sync(replica), 20, "the first sync")
+        poll(lambda: link_is_up(replica), 20, "the first sync")
         for i in range(300):
             client.set(f"live:{i}", i)
             expected[f"live:{i}"] = str(i)
@@ -78,7 +75,7 @@ def test_full_sync_then_stream_then_partial_resync(space, primary_kind, replica_
         expected["after the cut"] = "v"
         poll(lambda: primary.info("stats")["sync_partial_ok"] == before["sync_partial_ok"] + 1, 15, "a partial resync")
         assert primary.info("stats")["sync_full"] == before["sync_full"]
-        poll(lambda: in_sync(replica) and offsets_agree(primary, replica), 10, "the replica has the rest")
+        poll(lambda: link_is_up(replica) and offsets_agree(primary, replica), 10, "the replica has the rest")
         with replica.client(single_connection_client=True) as reader:
             check(reader, expected)
 
@@ -90,7 +87,7 @@ def test_a_promoted_replica_continues_its_siblings(space, promoted_kind, other_k
     follow = PLAIN + f"replicaof 127.0.0.1 {primary.port}\n"
     promoted = space.node("promoted", follow, kind=promoted_kind)
     sibling = space.node("sibling", follow, kind=other_kind)
-    poll(lambda: in_sync(promoted) and in_sync(sibling), 20, "both replicas are in sync")
+    poll(lambda: link_is_up(promoted) and link_is_up(sibling), 20, "both replicas are in sync")
     with primary.client() as client:
         client.set("k", "v")
         assert client.wait(2, 5000) == 2
@@ -100,7 +97,7 @@ def test_a_promoted_replica_continues_its_siblings(space, promoted_kind, other_k
         client.set("new", "history")
     with sibling.client() as client:
         client.execute_command("REPLICAOF", "127.0.0.1", promoted.port)
-    poll(lambda: in_sync(sibling) and sibling.cli("GET", "new").strip() == "history", 15, "the sibling follows")
+    poll(lambda: link_is_up(sibling) and sibling.cli("GET", "new").strip() == "history", 15, "the sibling follows")
     assert promoted.info("stats")["sync_partial_ok"] == 1 and promoted.info("stats")["sync_full"] == 0
     assert promoted.info("replication")["master_replid2"] != "0" * 40
 
@@ -148,4 +145,4 @@ def test_sentinels_of_one_make_fail_over_nodes_of_the_other(space, node_kind, se
     new = group.wait_new_primary(group.primary)
     assert new.cli("GET", "k").strip() == "v"
     other = next(n for n in group.nodes[1:] if n is not new)
-    poll(lambda: other.info("replication")["master_port"] == new.port and in_sync(other), 20, "the other replica follows")
+    poll(lambda: other.info("replication")["master_port"] == new.port and link_is_up(other), 20, "the other replica follows")

@@ -11,23 +11,10 @@ import pytest
 import redis
 
 from harness import REDIS, free_port, poll, redis_cli
+from replicas import PLAIN, follows, replication
 
-PLAIN = 'save ""\nrepl-diskless-sync-delay 0\n'
 PAIRS = [(None, REDIS), (REDIS, None), (None, None)]
 PAIR_NAMES = ["ours-to-redis", "redis-to-ours", "ours-to-ours"]
-
-
-def replication(node):
-    return node.info("replication")
-
-
-def follows(node, primary):
-    """The link is up and every byte of the primary has been applied."""
-    mine, its = replication(node), replication(primary)
-    return (
-        mine["role"] == "slave" and mine["master_link_status"] == "up" and mine["master_port"] == primary.port
-        and mine["master_repl_offset"] == its["master_repl_offset"] and mine["master_replid"] == its["master_replid"]
-    )
 
 
 def wait_follows(node, primary, seconds=20):

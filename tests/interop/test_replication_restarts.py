@@ -10,15 +10,12 @@ import pytest
 
 from differential import Bare
 from harness import REDIS, SLOW, poll, rewrites_done
+from replicas import replication
 
 CONF = "save 3600 1\nrepl-diskless-sync-delay 0\nrepl-ping-replica-period 3600\nenable-debug-command yes\n"
 LOGGED = "appendonly yes\nauto-aof-rewrite-percentage 0\n"
 PAIRS = {"ours-to-redis": (None, REDIS), "redis-to-ours": (REDIS, None), "ours-to-ours": (None, None)}
 by_pair = pytest.mark.parametrize("primary_kind, replica_kind", PAIRS.values(), ids=PAIRS.keys())
-
-
-def replication(node):
-    return node.info("replication")
 
 
 def wait_equal(replica, primary, seconds=20):

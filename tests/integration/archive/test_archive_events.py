@@ -9,7 +9,7 @@ import pytest
 import tiers
 from archive import Archiver
 from archive_load import History, archived_state, write_every_kind
-from deployments import FILLER, Deployment, JoinedGroup, Setup
+from deployments import FILLER, Deployment, JoinedDeployment, Setup
 from event_run import happen
 from harness import Workspace, poll
 from hosts import available
@@ -43,7 +43,7 @@ def archived_deployment(space: Workspace, ends: contextlib.ExitStack, name: str)
         conf = f"masteruser replica\nmasterauth-file {secrets}/replica\nsentinel-user proxy\nsentinel-pass-file {secrets}/proxy\n"
     archiver = Archiver(space, deployment.shards[0] if deployment.cluster else (), deployment.sentinels, "g", conf,
                         host=(deployment.sentinels or deployment.nodes)[2].host)
-    if isinstance(deployment, JoinedGroup):
+    if isinstance(deployment, JoinedDeployment):
         archiver.program = deployment.launcher(archiver.program)
     ends.callback(archiver.kill)
     return deployment, archiver.start()

@@ -2,7 +2,7 @@
 
 import pytest
 
-from harness import REDIS, Group, poll
+from harness import REDIS, Group, poll, rewrites_done
 from watching import primary_fields, wait_seen
 
 pytestmark = pytest.mark.ours
@@ -32,18 +32,13 @@ def restart_sentinels(group):
     group.sentinels = [group.space.sentinel(s.name, "", port=s.port) for s in group.sentinels]
 
 
-def is_logged(node):
-    facts = node.info("persistence")
-    return not facts["aof_rewrite_in_progress"] and not facts["aof_rewrite_scheduled"]
-
-
 def lose_power(group):
     """A replica is off while clients write; then the others and the sentinels are too, and that replica is the first to return."""
     primary, other, old = group.nodes
     write(primary, "old")
     poll(lambda: has(old, "old"), 10, "it is replicated")
     for node in group.nodes:
-        poll(lambda node=node: is_logged(node), 20, "its log has the data of the first synchronisation")
+        poll(lambda node=node: rewrites_done(node), 20, "its log has the data of the first synchronisation")
     old.kill()
     write(primary, "new")
     wait_seen(group)

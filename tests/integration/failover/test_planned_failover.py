@@ -15,14 +15,11 @@ import harness
 from bench_rows import record
 from harness import HOLDFAST, REDIS, TIME_LIMITS, Group, Workspace, poll, time_limit
 from planned_load import Load
+from replicas import replication
 
 ROUNDS = int(os.environ.get("HOLDFAST_PLANNED_ROUNDS", "3" if TIME_LIMITS else "2"))
 MEDIAN_MS, MOST_MS = 50, 150
 NODE_CONF = 'save ""\nrepl-diskless-sync-delay 0\n'
-
-
-def replication(node):
-    return node.info("replication")
 
 
 def wait_in_step(group, primary):

@@ -9,9 +9,11 @@ import time
 
 import pytest
 
-from harness import HOLDFAST, REDIS, SLOW, Failure, Group, Workspace, failover_timeout, free_port, poll, redis_cli, time_limit
+from harness import HOLDFAST, REDIS, SLOW, Failure, Group, failover_timeout, free_port, poll, redis_cli, time_limit
 from settling import settled
 from watching import NAME, Events
+
+pytestmark = pytest.mark.ours
 
 
 class Deployment:
@@ -51,12 +53,6 @@ class Deployment:
         new = next(n for n in self.nodes if n.address == self.agreed_address())
         poll(lambda: new.info("replication")["role"] == "master", 15, "the node they name is a primary")
         return new
-
-
-@pytest.fixture
-def space():
-    with Workspace() as workspace:
-        yield workspace
 
 
 def sentinel_state(sentinel):

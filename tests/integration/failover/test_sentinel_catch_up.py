@@ -8,13 +8,9 @@ import urllib.request
 
 import pytest
 
-from harness import HOLDFAST, REDIS, SLOW, Group, Workspace, poll, time_limit
+from harness import HOLDFAST, REDIS, SLOW, Group, poll, time_limit
 
-
-@pytest.fixture
-def space():
-    with Workspace() as workspace:
-        yield workspace
+pytestmark = pytest.mark.ours
 
 
 def first_answer(sentinel, name):

@@ -5,8 +5,9 @@ import contextlib
 import pytest
 import redis
 
-from harness import HOLDFAST, REDIS, Group, Workspace, poll
+from harness import HOLDFAST, REDIS, Group, poll
 
+pytestmark = pytest.mark.ours
 DOWN_AFTER_MS = 60000  # nothing here is over by waiting for it
 KEYS = 500
 PLAIN = 'save ""\n'
@@ -16,12 +17,6 @@ DELAYED = PLAIN + "repl-diskless-sync-delay 5\n"
 GUARDED = AT_ONCE + "replica-guard-empty-primary yes\n"
 
 KINDS = pytest.mark.parametrize("kind", [HOLDFAST, REDIS])
-
-
-@pytest.fixture
-def space():
-    with Workspace() as workspace:
-        yield workspace
 
 
 def group_with_data(space, kind, conf):

@@ -4,15 +4,10 @@ import time
 
 import pytest
 
-from harness import HOLDFAST, REDIS, Group, Workspace, poll
+from harness import HOLDFAST, REDIS, Group, poll
 
+pytestmark = pytest.mark.ours
 DOWN_AFTER_MS = 600_000  # far beyond any deadline here, so only fast-down can cause a failover
-
-
-@pytest.fixture
-def space():
-    with Workspace() as workspace:
-        yield workspace
 
 
 class FastGroup(Group):

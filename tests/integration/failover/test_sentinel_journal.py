@@ -4,16 +4,11 @@ import signal
 
 import pytest
 
-from harness import REDIS, Workspace, free_port, poll
+from harness import REDIS, free_port, poll
 
+pytestmark = pytest.mark.ours
 NAME = "mymaster"
 FIRST, SECOND = "a" * 40, "b" * 40
-
-
-@pytest.fixture
-def space():
-    with Workspace() as workspace:
-        yield workspace
 
 
 class Voter:

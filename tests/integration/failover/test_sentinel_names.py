@@ -2,17 +2,12 @@
 
 import pytest
 
-from harness import HOLDFAST, REDIS, Workspace, poll
+from harness import HOLDFAST, REDIS, poll
 from hosts_file import HostsFile
 from watching import NAME, Events
 
+pytestmark = pytest.mark.ours
 NODE = 'save ""\nrepl-diskless-sync-delay 0\n'
-
-
-@pytest.fixture
-def space():
-    with Workspace() as workspace:
-        yield workspace
 
 
 class NamedGroup:

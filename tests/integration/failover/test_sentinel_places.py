@@ -8,15 +8,10 @@ import subprocess
 import pytest
 import redis
 
-from harness import Group, Workspace, free_port, poll
+from harness import Group, free_port, poll
 
+pytestmark = pytest.mark.ours
 NOBODY = 65534
-
-
-@pytest.fixture
-def space():
-    with Workspace() as workspace:
-        yield workspace
 
 
 def without_rights():

@@ -4,15 +4,10 @@ import re
 
 import pytest
 
-from harness import HOLDFAST, REDIS, Workspace, free_port, poll
+from harness import HOLDFAST, REDIS, free_port, poll
 
+pytestmark = pytest.mark.ours
 NAME = "mymaster"
-
-
-@pytest.fixture
-def space():
-    with Workspace() as workspace:
-        yield workspace
 
 
 def known_replicas(path):

@@ -7,15 +7,11 @@ import pytest
 
 from certificates import Certificates
 from harness import HOLDFAST, REDIS, SLOW, Group, free_port, poll, time_limit
+from replicas import PLAIN, replication
 
-PLAIN = 'save ""\nrepl-diskless-sync-delay 0\n'
 SECRET = PLAIN + "requirepass secret\nmasterauth secret\n"
 STEPPED_DOWN = r"Stepping down: sentinel .* as the primary of {} in config epoch"
 HELLO = "__sentinel__:hello"
-
-
-def replication(node):
-    return node.info("replication")
 
 
 def is_primary(node):

@@ -27,7 +27,7 @@ def test_full_disks_cause_no_series_of_elections(space: Workspace, crashes: bool
     if reason := hosts.available():
         pytest.skip(reason)
     with contextlib.ExitStack() as ends:
-        group = ShippedGroup(space, ends, recommended=True, node_conf=SYNCED)
+        group = ShippedGroup(space, ends, node_conf=SYNCED)
         client, sentinel = ends.enter_context(group.proxy_client()), group.sentinels[0]
         assert client("SET k v") == "OK"
         primary = poll(group.primary, 60, "all agree on a primary")
@@ -51,7 +51,7 @@ def test_a_replica_with_a_new_volume_takes_over(space: Workspace) -> None:
     if reason := hosts.available():
         pytest.skip(reason)
     with contextlib.ExitStack() as ends:
-        group = ShippedGroup(space, ends, recommended=True, node_conf=SYNCED)
+        group = ShippedGroup(space, ends, node_conf=SYNCED)
         client, sentinel = ends.enter_context(group.proxy_client()), group.sentinels[0]
         assert client("SET k v") == "OK"
         for node in group.nodes:
@@ -82,7 +82,7 @@ def test_a_lone_primary_with_a_full_disk_adds_the_replicas_that_return(space: Wo
     if reason := hosts.available():
         pytest.skip(reason)
     with contextlib.ExitStack() as ends:
-        group = ShippedGroup(space, ends, recommended=True, node_conf=SYNCED)
+        group = ShippedGroup(space, ends, node_conf=SYNCED)
         client = ends.enter_context(group.proxy_client())
         primary = poll(group.primary, 60, "all agree on a primary")
         replicas = [node for node in group.nodes if node is not primary]

@@ -7,14 +7,10 @@ import pytest
 
 from harness import Group, Workspace, poll
 from planned_load import Load
+from strict_orders import strict
 
 pytestmark = pytest.mark.ours
 CONF = 'strict-mode yes\nsave ""\nrepl-diskless-sync-delay 0\nshutdown-timeout 0\n'
-
-
-def strict(node):
-    """The strict_* fields of INFO, without their prefix."""
-    return {name[7:]: str(value) for name, value in node.info("replication").items() if name.startswith("strict_")}
 
 
 def wait_on(node, copies, seconds=60):

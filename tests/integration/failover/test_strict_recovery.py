@@ -18,7 +18,7 @@ import pytest
 import hosts
 from fault_group import Machine
 from harness import Workspace, poll
-from powered_group import NumberingWriter, PoweredGroup
+from shipped_group import NumberingWriter, ShippedGroup
 from tiers import long
 
 pytestmark = pytest.mark.ours
@@ -27,11 +27,11 @@ LOSS = re.compile(r"Writes since (\d+-\d+-\d+ \d+:\d+:\d+) UTC may have been los
 
 
 @contextlib.contextmanager
-def written_group(space: Workspace, node_conf: str = "", sentinel_conf: str = "") -> Iterator[tuple[PoweredGroup, NumberingWriter]]:
+def written_group(space: Workspace, node_conf: str = "", sentinel_conf: str = "") -> Iterator[tuple[ShippedGroup, NumberingWriter]]:
     if reason := hosts.available():
         pytest.skip(reason)
     with contextlib.ExitStack() as ends:
-        group = PoweredGroup(space, ends, node_conf, sentinel_conf)
+        group = ShippedGroup(space, ends, node_conf=node_conf, sentinel_conf=sentinel_conf, powered=True)
         writer = NumberingWriter(group)
         ends.callback(writer.stop)
         poll(lambda: len(writer.acknowledged) > 30, 60, "the writer has begun")
@@ -46,12 +46,12 @@ def wait_loaded(machines: list[Machine]) -> float:
     return time.time()
 
 
-def reported_since(group: PoweredGroup, machine: Machine) -> int | None:
+def reported_since(group: ShippedGroup, machine: Machine) -> int | None:
     found = LOSS.search(group.status(machine))
     return found and calendar.timegm(time.strptime(found[1], "%Y-%m-%d %H:%M:%S"))
 
 
-def survive(group: PoweredGroup, writer: NumberingWriter, rng: random.Random, count: int, cuts_power: bool) -> tuple[float, int]:
+def survive(group: ShippedGroup, writer: NumberingWriter, rng: random.Random, count: int, cuts_power: bool) -> tuple[float, int]:
     """Returns the seconds from the last load to the next write, and the number of acknowledged writes that were lost."""
     machines = rng.sample(group.machines, count)
     if cuts_power:

@@ -12,8 +12,8 @@ import hosts
 from harness import HOLDFAST, REDIS, Group, Workspace, poll
 from joined_group import NAME, Member
 from named_group import NamedGroup, problems, view_of, wait_view
-from powered_group import PoweredGroup, PoweredMember
 from releases import PREVIOUS, needs_previous
+from shipped_group import PoweredMember, ShippedGroup
 from tiers import long
 
 pytestmark = pytest.mark.ours
@@ -208,7 +208,7 @@ def test_a_lost_host_seen_from_both_sides_and_a_power_failure(space: Workspace) 
     if reason := hosts.available():
         pytest.skip(reason)
     with contextlib.ExitStack() as ends:
-        group = PoweredGroup(space, ends)
+        group = ShippedGroup(space, ends, powered=True)
 
         def wait(sentinel: PoweredMember, holds: Callable[[dict], object], what: str) -> dict:
             return wait_view(lambda: json.loads(group.sentinel_call(sentinel, "API", "status"))["groups"][0], holds, what)

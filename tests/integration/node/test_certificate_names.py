@@ -8,6 +8,7 @@ import pytest
 from certificates import Certificates
 from harness import BIN, Group, Process, Server, Workspace, free_port, patience, poll
 from proxies import start_proxy
+from replicas import link_is_up
 
 pytestmark = pytest.mark.ours
 
@@ -44,19 +45,15 @@ def wait_refusal(dialer: Process, port: int, *expected: str) -> None:
     dialer.wait_log(f":{port} failed: its certificate was rejected: {mismatch(*expected)}")
 
 
-def is_linked(replica: Server) -> bool:
-    return replica.info("replication")["master_link_status"] == "up"
-
-
 @pytest.mark.parametrize("host, certificate", [("localhost", "name"), ("127.0.0.1", "address")])
 @pytest.mark.quick
 def test_replication(space: Workspace, host: str, certificate: str) -> None:
     primary = space.node("primary", CACHE)
     replica = space.node("replica", f"{CACHE}{VERIFY}replicaof {host} {primary.port}\n")
     wait_refusal(replica, primary.port, host)
-    assert not is_linked(replica)
+    assert not link_is_up(replica)
     present(primary, certificate)
-    poll(lambda: is_linked(replica), 30, "the replica is linked")
+    poll(lambda: link_is_up(replica), 30, "the replica is linked")
 
 
 def test_peer_names_can_be_set_while_the_node_runs(space: Workspace) -> None:
@@ -65,7 +62,7 @@ def test_peer_names_can_be_set_while_the_node_runs(space: Workspace) -> None:
     wait_refusal(replica, primary.port, "127.0.0.1", "a.test", "b.test")
     assert "not a host name" in replica.cli("CONFIG", "SET", "tls-peer-names", "a.test,wrong.test")
     assert replica.cli("CONFIG", "SET", "tls-peer-names", "a.test wrong.test").strip() == "OK"
-    poll(lambda: is_linked(replica), 30, "the replica is linked")
+    poll(lambda: link_is_up(replica), 30, "the replica is linked")
 
 
 def test_migrate(space: Workspace) -> None:

@@ -23,12 +23,6 @@ CACHE = "--maxmemory 75% --maxmemory-policy allkeys-lru"
 PAGE = "p" * 500_000
 
 
-@pytest.fixture
-def ends(space: Workspace) -> Iterator[contextlib.ExitStack]:
-    with contextlib.ExitStack() as stack:
-        yield stack
-
-
 def connect(ends: contextlib.ExitStack, address: tuple[str, int], count: int) -> list[PlainClient]:
     return [ends.enter_context(PlainClient(connected=socket.create_connection(address, patience(120)))) for _ in range(count)]
 

@@ -1,13 +1,12 @@
 """JSON documents and Bloom filters work wherever the other types do, in both their small and their large form."""
 
-import contextlib
 import dataclasses
 import itertools
 import json
 import re
 import shlex
 import shutil
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 import pytest
 
@@ -95,12 +94,6 @@ def filled(client: Client) -> Client:
 def contents(client: Client) -> dict[str, int]:
     """Returns hashes, because pytest would take very long to show the difference between two large values."""
     return {value.key: hash(value.contents(client)) for value in VALUES}
-
-
-@pytest.fixture
-def ends() -> Iterator[contextlib.ExitStack]:
-    with contextlib.ExitStack() as stack:
-        yield stack
 
 
 @pytest.fixture

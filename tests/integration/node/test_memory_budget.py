@@ -16,6 +16,7 @@ import tiers
 from harness import Server, Workspace, free_port, patience, poll, rewrites_done, time_limit
 from hosts import available
 from memory_limit import limited, peak_resident
+from replicas import digest
 
 pytestmark = [pytest.mark.ours, pytest.mark.jemalloc, pytest.mark.skipif(bool(available()), reason=available() or "")]
 LIMIT_MB = int(os.environ.get("HOLDFAST_CONTAINER_MB", 1024 if tiers.LONG else 256))
@@ -76,11 +77,6 @@ def write_unrefused(node: Server, share: float, size: int = 10_000) -> None:
     errors = write(node, share, size)
     assert all(NO_HEADROOM in str(error) for error in errors)
     time_limit(not errors, f"{len(errors)} writes were refused")
-
-
-def digest(node: Server) -> str:
-    with node.client(timeout=120) as client:
-        return client.execute_command("DEBUG", "DIGEST")
 
 
 def wait_in_sync(primary: Server, replica: Server) -> None:

@@ -11,15 +11,10 @@ import redis
 
 import tiers
 from harness import SLOW, Workspace, poll
+from replicas import digest, start_replica
 
 MEGABYTE = 1 << 20
 CONF = 'save ""\nlatency-tracking no\nenable-debug-command yes\nrepl-diskless-sync-delay 0\n'
-
-
-def replica_of(space, primary, name="replica"):
-    replica = space.node(name, CONF + f"replicaof 127.0.0.1 {primary.port}\n")
-    poll(lambda: replica.info("replication")["master_link_status"] == "up", 20, "the replica is in sync")
-    return replica
 
 
 def in_sync(primary, replica):
@@ -27,15 +22,10 @@ def in_sync(primary, replica):
     return replica.info("replication")["master_repl_offset"] >= offset
 
 
-def digest(server):
-    with server.client() as client:
-        return client.execute_command("DEBUG", "DIGEST")
-
-
 @pytest.mark.parametrize("policy", ["allkeys-lru", tiers.long("allkeys-lfu"), tiers.long("allkeys-random"), "volatile-ttl"])
 def test_the_limit_holds_under_load_and_the_replica_follows(space, policy):
     primary = space.node("primary", CONF)
-    replica = replica_of(space, primary)
+    replica = start_replica(space, primary, CONF)
     with primary.client() as client:
         # The stream keeps going while the backlog grows to its size: it is counted as far as that.
         limit = client.info("memory")["used_memory"] + 8 * MEGABYTE
@@ -97,7 +87,7 @@ def test_noeviction_refuses_and_recovers(space):
 def test_the_replicas_output_evicts_nothing(space):
     """A stopped replica's stream piles up in the primary's memory: that is no reason to drop keys."""
     primary = space.node("primary", CONF + "client-output-buffer-limit replica 100mb 100mb 300\nrepl-backlog-size 16kb\n")
-    replica = replica_of(space, primary)
+    replica = start_replica(space, primary, CONF)
     with primary.client() as client:
         for i in range(50):
             client.set(f"key:{i}", "x" * 10_000)

@@ -20,6 +20,7 @@ import redis
 from differential import Bare
 from differential_types import TypeGenerator
 from harness import HOLDFAST, REDIS, SLOW, poll
+from replicas import digest
 from server_states import OURS_ONLY, STATES, TYPED, Bed, wait_over
 
 SEED = int(os.environ.get("HOLDFAST_STATES_SEED", "1"))
@@ -141,11 +142,6 @@ def roles_told(bed):
 def options_of(server):
     with server.client() as client:
         return {name: value for name, value in client.config_get("*").items() if name not in KEPT}
-
-
-def digest(server):
-    with server.client(60) as client:
-        return client.execute_command("DEBUG", "DIGEST")
 
 
 def check_peace(bed, options):

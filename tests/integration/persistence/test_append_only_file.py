@@ -12,6 +12,7 @@ import redis
 import faulty_disk
 import harness
 from harness import poll, rewrites_done
+from proxies import encode
 
 PLAIN = 'save ""\nappendonly yes\n'
 LOG = "appendonlydir/appendonly.aof.*.incr.aof"
@@ -49,11 +50,6 @@ def kill_with_all_written(node, last, policy="everysec"):
     if policy != "always":
         poll(written, 10, f"{last} in the log")
     node.kill()
-
-
-def resp(*commands):
-    return b"".join(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word.encode()) for word in words)
-                    for words in commands)
 
 
 # --- The directives of redis.conf's section, each against its comment.
@@ -359,7 +355,7 @@ def test_a_killed_process_has_written_what_it_answered_also_during_a_slow_sync(q
 ])  # fmt: skip
 def test_what_this_version_cannot_apply_ends_the_start(space, command, text):
     log = space.subfolder("node") / "appendonly.aof"
-    log.write_bytes(resp(("SELECT", "0"), ("SET", "key", "1"), command, ("SET", "key", "3")))
+    log.write_bytes(encode(("SELECT", "0"), ("SET", "key", "1"), command, ("SET", "key", "3")))
     before = log.read_bytes()
     node = space.node("node", PLAIN, wait=False)
     assert node.wait_exit() == 1
@@ -370,7 +366,7 @@ def test_what_this_version_cannot_apply_ends_the_start(space, command, text):
 @pytest.mark.ours
 def test_a_logged_command_that_fails_is_counted_and_named(space):
     log = space.subfolder("node") / "appendonly.aof"
-    log.write_bytes(resp(("SELECT", "0"), ("SET", "key", "text"), *[("INCR", "key")] * 20, ("SET", "other", "1")))
+    log.write_bytes(encode(("SELECT", "0"), ("SET", "key", "text"), *[("INCR", "key")] * 20, ("SET", "other", "1")))
     node = space.node("node", PLAIN)
     assert node.client().dbsize() == 2
     assert node.info("stats")["unexpected_error_replies"] == 20

@@ -7,6 +7,7 @@ import pytest
 import redis
 
 from harness import poll
+from replicas import link_is_up
 
 pytestmark = pytest.mark.ours
 
@@ -47,10 +48,6 @@ def filled(space, conf=""):
     return node
 
 
-def up(replica):
-    return replica.info("replication")["master_link_status"] == "up"
-
-
 def same(one, other):
     return len({node.client().execute_command("DEBUG", "DIGEST") for node in (one, other)}) == 1
 
@@ -58,12 +55,12 @@ def same(one, other):
 def test_a_replica_hears_its_primary_again_after_a_reload(space):
     primary = filled(space, 'save ""\nrepl-diskless-sync-delay 0\n')
     replica = start(space, "replica", f'save ""\nreplicaof 127.0.0.1 {primary.port}\n')
-    poll(lambda: up(replica) and same(primary, replica), 20, "it is in sync")
+    poll(lambda: link_is_up(replica) and same(primary, replica), 20, "it is in sync")
     with Reload(replica), primary.client() as writer:
         for i in range(0, KEYS, 10):
             writer.append(f"key:{i}", "x")
     poll(lambda: same(primary, replica), 20, "it has what was written meanwhile")
-    assert replica.info("stats")["sync_full"] == 0 and up(replica)
+    assert replica.info("stats")["sync_full"] == 0 and link_is_up(replica)
 
 
 def test_a_replica_that_came_before_a_reload_gets_all(space):
@@ -72,7 +69,7 @@ def test_a_replica_that_came_before_a_reload_gets_all(space):
     poll(lambda: primary.info("replication")["connected_slaves"], 20, "it waits for a snapshot", 0.005)
     with Reload(primary):
         pass
-    poll(lambda: up(replica) and same(primary, replica), 20, "both have the same")
+    poll(lambda: link_is_up(replica) and same(primary, replica), 20, "both have the same")
 
 
 def test_a_replica_that_is_asked_while_it_loads_stays_a_replica(space):
@@ -96,7 +93,7 @@ def test_a_replica_that_is_asked_while_it_loads_stays_a_replica(space):
     assert replica.info("persistence")["loading"], "too fast for this test"
 
     client.config_set("key-load-delay", 0)
-    poll(lambda: up(replica), 20, "it follows its primary")
+    poll(lambda: link_is_up(replica), 20, "it follows its primary")
     assert f"\nreplicaof 127.0.0.1 {primary.port}\n" in (replica.folder / "node.conf").read_text()
 
 

@@ -8,17 +8,13 @@ import random
 import pytest
 from differential import Bare, Generator
 from harness import HOLDFAST, poll
+from replicas import digest
 
 pytestmark = pytest.mark.ours
 
 ROUNDS = int(os.environ.get("HOLDFAST_POSITION_ROUNDS", "8"))
 SEED = int(os.environ.get("HOLDFAST_DIFFERENTIAL_SEED", "1"))
 CONF = 'save ""\nappendonly yes\nenable-debug-command yes\nrepl-diskless-sync-delay 0\n'
-
-
-def digest(node):
-    with node.client() as client:
-        return client.execute_command("DEBUG", "DIGEST")
 
 
 def full_syncs(node):

@@ -3,7 +3,6 @@
 import contextlib
 import pathlib
 import socket
-from collections.abc import Iterator
 
 import pytest
 
@@ -24,13 +23,6 @@ QUEUES = [  # The commands that wait for a job, and add one.
     *[(wait, "ZADD {q} 1 {job}") for wait in ("BZPOPMIN {q} 0", "BZPOPMAX {q} 0", "BZMPOP 0 1 {q} MIN")],
     ("XREADGROUP GROUP g c BLOCK 0 STREAMS s{q} >", "XADD s{q} * job {job}"),
 ]
-
-
-@pytest.fixture
-def ends(space: Workspace) -> Iterator[contextlib.ExitStack]:
-    """Depends on `space`, so that it is closed while the servers still run."""
-    with contextlib.ExitStack() as stack:
-        yield stack
 
 
 def ping(port: int) -> str:

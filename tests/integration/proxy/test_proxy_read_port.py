@@ -37,12 +37,6 @@ def long(*values):
 
 
 @pytest.fixture
-def ends(space):
-    with contextlib.ExitStack() as stack:
-        yield stack
-
-
-@pytest.fixture
 def make_site(space, ends):
     return functools.partial(ReadSite, space, ends)
 

@@ -7,6 +7,7 @@ import pytest
 import tiers
 from harness import SLOW, poll, rewrites_done
 from proxies import encode
+from replicas import start_replica
 
 pytestmark = pytest.mark.ours
 CONF = 'save ""\nrepl-diskless-sync-delay 0\nprimary-recovery-timeout 0\n'
@@ -83,12 +84,6 @@ def primary():
         scripted.close()
 
 
-def replica_of(space, source, name):
-    node = space.node(name, f"{CONF}replicaof 127.0.0.1 {source.port}\n")
-    poll(lambda: node.info("replication")["master_link_status"] == "up", 10, f"{name} is in sync")
-    return node
-
-
 @pytest.mark.parametrize("files", ["save 3600 1", "appendonly yes", tiers.long("appendonly yes\naof-use-rdb-preamble no")])
 @pytest.mark.parametrize("writer", HEADERS)
 def test_a_replica_follows_its_writer_across_a_restart_and_passes_it_on(space, primary, writer, files):
@@ -100,7 +95,7 @@ def test_a_replica_follows_its_writer_across_a_restart_and_passes_it_on(space, p
     node.stop()
     node = space.node("node", port=node.port)
     primary.resume()
-    below = replica_of(space, node, "below")
+    below = start_replica(space, node, CONF, "below")
     primary.send(*disputed("after"))
     for replica in (node, below):
         assert (replayed_as(replica, "before"), replayed_as(replica, "after"), unapplied(replica)) == (writer, writer, 0)
@@ -109,7 +104,7 @@ def test_a_replica_follows_its_writer_across_a_restart_and_passes_it_on(space, p
 def test_a_failover_to_another_kind_of_server_changes_the_dialect(space, primary):
     node = space.node("node", primary.conf)
     primary.full_sync("redis-7")
-    below = replica_of(space, node, "below")
+    below = start_replica(space, node, CONF, "below")
     for new_id, writer, unknown_options in [(b"b", "redis-8", [b"version"]), (b"c", "valkey", [b"plain-port"]),
                                             (b"d", "redis-7", [b"version", b"rdb-channel"])]:
         primary.resume(new_id, unknown_options)
@@ -121,7 +116,7 @@ def test_a_failover_to_another_kind_of_server_changes_the_dialect(space, primary
 def test_a_lagging_replica_gets_the_commands_of_both_writers(space, primary):
     node = space.node("node", primary.conf)
     primary.full_sync("valkey")
-    lagging = replica_of(space, node, "lagging")
+    lagging = start_replica(space, node, CONF, "lagging")
     run(lagging, "SAVE")
     lagging.stop()
     primary.send("JSON.SET list $ [1]", "JSON.CLEAR list", *disputed("old"))

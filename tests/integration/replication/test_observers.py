@@ -8,6 +8,7 @@ import pytest
 import redis
 
 from harness import Group, Server, Workspace, patience, poll
+from replicas import start_replica
 
 pytestmark = [pytest.mark.ours, pytest.mark.quick]
 CONF = 'save ""\nenable-debug-command yes\n'
@@ -67,12 +68,6 @@ def observe() -> Iterator[Observe]:
         observer.socket.close()
 
 
-def start_replica(space: Workspace, primary: Server, conf: str = "") -> Server:
-    replica = space.node("replica", f"{CONF}{conf}replicaof 127.0.0.1 {primary.port}\n")
-    poll(lambda: replica.info("replication")["master_link_status"] == "up", 40, "the replica follows")
-    return replica
-
-
 def test_an_observer_gets_the_stream_and_counts_for_nothing(space: Workspace, observe: Observe) -> None:
     # Either delay would outlast the test if it applied to an observer.
     node = space.node("node", CONF + "repl-diskless-sync-delay 600\nshutdown-timeout 600\n")
@@ -103,7 +98,7 @@ def test_an_observer_gets_the_stream_and_counts_for_nothing(space: Workspace, ob
 def test_a_snapshot_without_a_stream_names_its_position(space: Workspace, observe: Observe, diskless: str) -> None:
     conf = f"repl-diskless-sync {diskless}\nrepl-ping-replica-period 3600\n{NO_DELAY}"
     primary = space.node("primary", CONF + conf)
-    replica = start_replica(space, primary, conf)
+    replica = start_replica(space, primary, CONF + conf)
     with primary.client(db=3) as client:
         client.set("key", "value")
     info = primary.info("replication")
@@ -122,7 +117,7 @@ def test_an_observer_that_stops_reading_its_snapshot_holds_up_no_replica(space: 
     primary = space.node("primary", f"{CONF}{NO_DELAY}{disk}repl-timeout 600\nrdbcompression no\n")
     assert primary.cli("DEBUG", "POPULATE", "4000", "key", "10000") == "OK\n"
     assert observe(primary).reply[0] == "+FULLRESYNC"
-    assert start_replica(space, primary).cli("DBSIZE") == "4000\n"
+    assert start_replica(space, primary, CONF).cli("DBSIZE") == "4000\n"
 
 
 def test_the_nodes_of_a_strict_group_serve_an_observer(space: Workspace, observe: Observe) -> None:

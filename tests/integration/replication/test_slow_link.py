@@ -14,6 +14,7 @@ import pytest
 
 from harness import BIN, SLOW, poll, time_limit
 from line import Line
+from replicas import link_is_up, offset
 
 SECONDS = float(os.environ.get("HOLDFAST_LINK_SECONDS", "4"))
 RATE = float(os.environ.get("HOLDFAST_LINK_RATE", "20000")) / SLOW**2
@@ -30,17 +31,9 @@ def line(space):
     primary = space.node("primary", CONF)
     link = Line(primary.port, delay_ms=DELAY_MS)
     replica = space.node("replica", CONF + f"replicaof 127.0.0.1 {link.port}\n")
-    poll(lambda: offset(replica) == offset(primary) and up(replica), 20, "the replica to be in sync")
+    poll(lambda: offset(replica) == offset(primary) and link_is_up(replica), 20, "the replica to be in sync")
     yield primary, link, replica
     link.close()
-
-
-def offset(node):
-    return node.info("replication")["master_repl_offset"]
-
-
-def up(node):
-    return node.info("replication")["master_link_status"] == "up"
 
 
 class Load:
@@ -68,7 +61,7 @@ class Load:
 
 
 def assert_caught_up(primary, replica, seconds):
-    poll(lambda: up(replica) and offset(replica) == offset(primary), seconds, "the replica has every byte")
+    poll(lambda: link_is_up(replica) and offset(replica) == offset(primary), seconds, "the replica has every byte")
     assert primary.cli("DEBUG", "DIGEST") == replica.cli("DEBUG", "DIGEST")
 
 
@@ -115,7 +108,7 @@ def test_a_replica_continues_after_a_long_cut(line):
     assert behind > 0, "the cut kept nothing back"
     time_limit(behind > 50 * RATE * CUT * 0.5)
     link.tell("mend")
-    poll(lambda: up(replica), 10, "the link to be up again")
+    poll(lambda: link_is_up(replica), 10, "the link to be up again")
     load.finish()
     assert_caught_up(primary, replica, 5 + CUT)
     assert_no_full_resync(primary, replica, 1)

@@ -12,6 +12,7 @@ import pytest
 from faulty_disk import Disk
 from harness import REDIS, poll, sanitized
 from line import Line
+from replicas import wait_up
 
 MB = 1 << 20
 LIMIT = "client-output-buffer-limit replica 12mb 6mb 1\n"
@@ -84,10 +85,6 @@ def near_and_far(space, primary, link):
     with primary.client() as client:
         write(client, 5)
     return follow(space, primary, primary, "near"), follow(space, primary, link, "far")
-
-
-def wait_up(replica, seconds=30):
-    poll(lambda: replica.info("replication")["master_link_status"] == "up", seconds, f"{replica.name} follows")
 
 
 def wait_equal(primary, replica, seconds=60):

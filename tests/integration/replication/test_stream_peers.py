@@ -10,17 +10,12 @@ from differential import Bare
 from harness import HOLDFAST, REDIS, Workspace, poll
 from newer_servers import newer_server
 from releases import RELEASES
+from replicas import start_replica
 
 pytestmark = pytest.mark.ours
 
 CONF = 'save ""\nrepl-diskless-sync-delay 0\nstream-node-max-entries 4\n'
 RETRY = ("XADD", "s", "IDMP", "shop", "order", "*", "f", "v")
-
-
-def replica_of(space, primary, name="replica", **program):
-    replica = space.node(name, CONF + f"replicaof 127.0.0.1 {primary.port}\n", **program)
-    poll(lambda: replica.info("replication")["master_link_status"] == "up", 20, "the full sync")
-    return replica
 
 
 def fill(client):
@@ -37,7 +32,7 @@ def test_a_full_sync_carries_producer_state(space, release):
     primary = space.node("primary", CONF, **program)
     client = Bare(primary.port)
     entry = fill(client)
-    successor = Bare(replica_of(space, primary).port)
+    successor = Bare(start_replica(space, primary, CONF).port)
     successor.call("REPLICAOF", "NO", "ONE")
     assert successor.call("XINFO", "STREAM", "s") == client.call("XINFO", "STREAM", "s")
     assert successor.call(*RETRY) == entry
@@ -51,13 +46,13 @@ def test_valkey_reads_what_keeps_producer_state_in_its_dialect(space):
     entry = fill(client)
     client.call("BGSAVE")
     poll((ours.folder / "dump.rdb").exists, 20, "the snapshot")
-    replica = replica_of(space, ours, **valkey)
+    replica = start_replica(space, ours, CONF, **valkey)
     theirs = Bare(replica.port)
     assert theirs.call("XLEN", "s") == (":", b"2")
     theirs.call("REPLICAOF", "NO", "ONE")
     assert theirs.call("RESTORE", "copy", 0, client.call("DUMP", "s")[1]) == ("+", b"OK")
     # Valkey refuses a full sync of expiring fields to a replica whose version it has not accepted.
-    assert Bare(replica_of(space, replica, "second").port).call("HLEN", "h") == (":", b"1")
+    assert Bare(start_replica(space, replica, CONF, "second").port).call("HLEN", "h") == (":", b"1")
 
     replica.stop()
     shutil.copy(ours.folder / "dump.rdb", replica.folder / "dump.rdb")

@@ -9,11 +9,7 @@ import redis
 from harness import Workspace, erase_boot_memory, free_port, poll, rewrites_done, time_limit
 from strict_orders import CONF, KEEPERS, LEADER, Group, ask, fence, order, refuses, strict
 
-
-@pytest.fixture(name="space")
-def fixture_space():
-    with Workspace() as space:
-        yield space
+pytestmark = pytest.mark.ours
 
 
 def test_takes_no_write_before_it_is_confirmed(space):

@@ -9,14 +9,9 @@ from harness import Workspace, poll
 from line import Line
 from strict_orders import CONF, Group, ask, order, refuses, strict
 
+pytestmark = pytest.mark.ours
 ALWAYS = CONF + "appendonly yes\nappendfsync always\n"
 UNANSWERED = (redis.exceptions.ConnectionError, redis.exceptions.ResponseError)
-
-
-@pytest.fixture(name="space")
-def fixture_space():
-    with Workspace() as space:
-        yield space
 
 
 def serving(group):

@@ -2,7 +2,6 @@
 
 import contextlib
 import socket
-from collections.abc import Iterator
 
 import pytest
 from failing_group import FailingGroup
@@ -17,13 +16,6 @@ NEVER_BUSY = "busy-reply-threshold 0\n"
 FILL_SET = ["EVAL", "for i = 1, 100000 do redis.call('SADD', 's', 'm' .. i) end", 0]
 READS = 10_000
 SERIES = b"SINTERCARD 2 s s\r\n" * READS  # Each takes a few milliseconds.
-
-
-@pytest.fixture
-def ends(space: Workspace) -> Iterator[contextlib.ExitStack]:
-    """Depends on `space`, so that it is closed while the servers still run."""
-    with contextlib.ExitStack() as stack:
-        yield stack
 
 
 def make_group(space: Workspace, conf: str) -> FailingGroup:

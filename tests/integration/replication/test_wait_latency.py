@@ -14,12 +14,12 @@ from redis.exceptions import ResponseError
 
 from differential import Bare
 from harness import REDIS, SLOW, TIME_LIMITS, poll, rewrites_done, time_limit
+from replicas import PLAIN
 
 ROUNDS = 200 if TIME_LIMITS else 20
 LIMIT = 0.005 * SLOW
 # What a stray delay of this machine may be; an acknowledgement of each second, or a sync of each second, is far beyond.
 STRAY = 0.25 * SLOW
-PLAIN = 'save ""\nrepl-diskless-sync-delay 0\n'
 LOGGED = PLAIN + "appendonly yes\nauto-aof-rewrite-percentage 0\n"
 
 

@@ -2,18 +2,15 @@
 
 import pytest
 
-from harness import Server, Workspace, poll
+from harness import Workspace, poll
 from proxies import PlainClient
+from replicas import offset
 from sites import Site, Sites
 
 pytestmark = pytest.mark.ours
 
 NO_PINGS = "repl-ping-replica-period 3600\nrepl-timeout 7200\n"
 ANNOUNCEMENT = "\0HFT\3"
-
-
-def offset(node: Server) -> int:
-    return node.info("replication")["master_repl_offset"]
 
 
 def wait_heartbeats(site: Site) -> None:

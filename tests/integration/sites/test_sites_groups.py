@@ -7,6 +7,7 @@ import tiers
 from harness import REDIS, Server, Workspace, poll
 from proxies import PlainClient
 from releases import V0_4, with_0_4
+from replicas import offset
 from sites import AOF, Site, Sites, call, pipeline
 
 pytestmark = pytest.mark.ours
@@ -27,10 +28,6 @@ def fail_over(site: Site) -> None:
 
 def restart(site: Site, node: Server) -> Server:
     return site.start_node(site.nodes.index(node))
-
-
-def offset(node: Server) -> int:
-    return node.info("replication")["master_repl_offset"]
 
 
 @pytest.mark.parametrize("shape", tiers.cases(GROUPS, fast=["recommended"]))

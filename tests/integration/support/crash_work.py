@@ -9,6 +9,8 @@ import socket
 import threading
 import time
 
+from proxies import encode
+
 KINDS = 10
 
 
@@ -111,11 +113,6 @@ def prefix_of(found):
 
 class Refused(Exception):
     """A reply that is not what the write had to bring."""
-
-
-def encode(command):
-    words = [str(word).encode() for word in command]
-    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
 
 
 def read_reply(stream):

@@ -68,7 +68,7 @@ class Setup:
 
     @property
     def kind(self) -> type:
-        return ShardedCluster if self.mode == "cluster" else JoinedGroup if self.joined else SentinelGroup
+        return ShardedCluster if self.mode == "cluster" else JoinedDeployment if self.joined else SentinelGroup
 
     def deploy(self, space, ends, programs=BIN, start=True):
         """`programs` is a directory with Holdfast's programs, or REDIS. `ends` is an ExitStack that removes the hosts."""
@@ -406,7 +406,7 @@ class SentinelGroup(Deployment):
         poll(lambda: node.follows(self.wait_primary()), 60, f"{node} is in sync", 0.05)
 
 
-class JoinedGroup(SentinelGroup):
+class JoinedDeployment(SentinelGroup):
     """All members have the same config. One name resolves to their addresses, through a hosts file that only they see."""
 
     JOIN = "group-name g\ngroup-members members.test\ngroup-size 3\n"

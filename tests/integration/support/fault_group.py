@@ -130,7 +130,8 @@ class FaultGroup:
         named = set()
         for sentinel in self.sentinels:
             with sentinel.client() as client:
-                named.add(client.sentinel_get_master_addr_by_name("g")[0])
+                address = client.sentinel_get_master_addr_by_name("g")
+            named.add(address and address[0])
         node = next((node for node in self.nodes if {node.host.address} == named), None)
         return node if node and node.info()["role"] == "master" else None
 

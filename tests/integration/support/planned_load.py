@@ -9,10 +9,7 @@ import socket
 import threading
 import time
 
-
-def encoded(*words):
-    words = [word if isinstance(word, bytes) else str(word).encode() for word in words]
-    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
+from proxies import encode
 
 
 class Wire:
@@ -85,7 +82,7 @@ class Writer(threading.Thread):
         try:
             if self.wire is None:
                 self.wire = Wire(self.address, self.PATIENCE)
-            if self.wire.call(encoded("RPUSH", self.key, number)).startswith(b":"):
+            if self.wire.call(encode(["RPUSH", self.key, number])).startswith(b":"):
                 return True
         except OSError:
             self.wire = None
@@ -105,7 +102,7 @@ class Writer(threading.Thread):
         try:
             if sentinel not in self.discovery:
                 self.discovery[sentinel] = Wire(sentinel, 1)
-            found = self.discovery[sentinel].call_array(encoded("SENTINEL", "GET-MASTER-ADDR-BY-NAME", self.name_of_group))
+            found = self.discovery[sentinel].call_array(encode(["SENTINEL", "GET-MASTER-ADDR-BY-NAME", self.name_of_group]))
             return found[0], int(found[1])
         except OSError:
             self.discovery.pop(sentinel, None)

@@ -2,14 +2,29 @@
 
 import socket
 import threading
+from typing import Any
 
-from harness import poll
+from harness import Server, Workspace, poll
+from proxies import encode
 
 PLAIN = 'save ""\nrepl-diskless-sync-delay 0\n'
 
 
 def replication(node):
     return node.info("replication")
+
+
+def offset(node: Server) -> int:
+    return replication(node)["master_repl_offset"]
+
+
+def link_is_up(node: Server) -> bool:
+    return replication(node).get("master_link_status") == "up"
+
+
+def digest(node: Server) -> str:
+    with node.client(120) as client:
+        return client.execute_command("DEBUG", "DIGEST")
 
 
 def in_sync(replica, primary):
@@ -64,11 +79,18 @@ class Primary:
         self.link.sendall(b"+FULLRESYNC " + b"a" * 40 + b" 1000\r\n" + b"$%d\r\n" % (size or len(payload)) + payload)
 
     def send(self, *words):
-        self.link.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w.encode()) for w in words))
+        self.link.sendall(encode(words))
 
 
 def wait_up(replica, seconds=30):
-    poll(lambda: replica.info("replication")["master_link_status"] == "up", seconds, f"{replica.name} follows")
+    poll(lambda: link_is_up(replica), seconds, f"{replica.name} follows")
+
+
+def start_replica(space: Workspace, primary: Server, conf: str, name: str = "replica", **options: Any) -> Server:
+    """Returns as soon as the replica's link is up, so the primary may be taking writes."""
+    replica = space.node(name, f"{conf}replicaof 127.0.0.1 {primary.port}\n", **options)
+    wait_up(replica, 40)
+    return replica
 
 
 def populate(server, keys, size=100):
@@ -95,3 +117,12 @@ class Writer:
     def __exit__(self, *_):
         self.ended.set()
         self.thread.join()
+
+
+def follows(node, primary):
+    """The link is up and every byte of the primary has been applied."""
+    mine, its = replication(node), replication(primary)
+    return (
+        mine["role"] == "slave" and mine["master_link_status"] == "up" and mine["master_port"] == primary.port
+        and mine["master_repl_offset"] == its["master_repl_offset"] and mine["master_replid"] == its["master_replid"]
+    )

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 
 import samples
 from certificates import Certificates
-from deployments import FILLER, NODE, PORTS, Instance, JoinedGroup, Setup, decoded, fields
+from deployments import FILLER, NODE, PORTS, Instance, JoinedDeployment, Setup, decoded, fields
 from differential import Bare
 from harness import ROOT, SLOW, Server, Workspace, poll
 from hosts import Host
@@ -36,7 +36,7 @@ def documented_user(name: str, connection: str) -> str:
 
 
 def sample(role: str, overrides: dict[str, object], cache: bool = False) -> str:
-    """Returns a recommended config file. Access adds the ports and the passwords, and JoinedGroup's name lists the members."""
+    """Returns a recommended config file. Access adds the ports and the passwords, and JoinedDeployment's name lists the members."""
     members = {} if role == "proxy" else {"group-members": "members.test"}
     return samples.config(role, "g", samples.NO_PASSWORDS | {"port": None} | members | overrides, cache)
 
@@ -120,7 +120,7 @@ class Proxy:
     process: Server
 
 
-class WholeGroup(JoinedGroup):
+class WholeGroup(JoinedDeployment):
     """The first proxy is on the application's host. The others start beside two nodes, and share the partitions of those hosts."""
 
     OTHER_HOSTS = 1
