@@ -31,6 +31,7 @@ def pytest_addoption(parser):
     parser.addoption("--tier", choices=["quick", "ci"], help="run only the cases of tests/run, or only those that CI adds to them")
     parser.addoption("--no-skips", action="store_true", help="count a skipped test as a failure")
     parser.addoption("--repeat", type=int, default=1, metavar="N", help="run each test N times, all of which must pass")
+    parser.addoption("--draw-io-threads", action="store_true", help="give I/O threads to half of the files, chosen by HOLDFAST_DRAW")
     parser.addoption("--part", default="1/1", metavar="K/N", help="divide the tests into N parts, and run only part K")
 
 
@@ -59,6 +60,16 @@ def pytest_collection_modifyitems(config, items):
               if part == (1 if item.get_closest_marker("undivided") else index % parts + 1)]
     config.hook.pytest_deselected(items=list(set(items) - set(wanted)))
     items[:] = wanted
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
+    """A fixture would set the variable too late for the servers that a file's tests share."""
+    with pytest.MonkeyPatch.context() as patch:
+        if item.config.getoption("--draw-io-threads") and tiers.draws_io_threads(item):
+            patch.setenv("HOLDFAST_IO_THREADS", "3")
+            item.add_report_section("setup", "environment", "HOLDFAST_IO_THREADS=3")
+        yield
 
 
 @pytest.fixture(scope="session")

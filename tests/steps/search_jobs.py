@@ -102,6 +102,18 @@ JOBS = [
     *variant("time-limits-unit", 5, "HOLDFAST_TIME_LIMITS=1 JOBS=1 gtest release unit", 1, "install_for gate; build release unit_tests"),
     *variant("processes-asan", 35, 'HOLDFAST_SLOW=4 pytest asan -n 2 --dist loadfile "${SUITE[@]}"', 8,
              "install_for gate; build asan programs; use_long_cases"),
+    *variant("unit-asan", 15, "gtest asan asan", 1, "install_for gate; build asan asan_tests"),
+    # The tests that damage files or crash at every step are slow under ThreadSanitizer, and run without it elsewhere.
+    *variant("tsan", 10, """
+        GTEST_FILTER='-*SurvivesGarbage*:*RandomDamage*:*TornTail*:*FileChecks*:*AppendOnlyCrash.A*' gtest tsan tsan
+        export HOLDFAST_SLOW=6
+        HOLDFAST_LONG=1 pytest tsan --no-skips tests/integration/node/test_tls.py::test_plain_and_encrypted_clients_side_by_side \\
+          tests/integration/packaging/test_tutorial.py::test_append_only_can_be_switched_on_and_kept \\
+          tests/integration/monitoring/test_prometheus.py::test_{a_scrape_works_while_the_node_is_busy,prometheus_scrapes_all_six}
+        HOLDFAST_IO_THREADS=3 pytest tsan -n 3 tests/integration/*/test_{connections,last_writes}.py -k 'not sentinel'""",
+             1, "install_for gate; build tsan tsan_tests servers"),
+    *variant("mutations", 30, '"$PYTHON" tests/simulation/mutations.py', 1, "deploy/install-packages build test; build release simulators"),
+    *variant("install-guide", 3, "pytest release --no-skips tests/integration/packaging/test_package_smoke.py", 1, PROGRAMS),
     *variant("simulators-asan", 20, "HOLDFAST_SIM_FIRST_SEED=$SEED HOLDFAST_SIM_SEEDS=200 GTEST_FILTER='-*/Planted.*' gtest asan simulator",
              1, "install_for gate; build asan simulators"),
     simulator("sentinel-simulator-asan", "test_simulation", 1000, "asan-optimized", "variants", 30),

@@ -28,15 +28,18 @@ install_for() {
 # build <preset> <target>...
 build() { deploy/demo.d/build "$@"; }
 
-# Gives the tests the programs of the previous release, which are built unless the caller has named them.
+# build_guided <target>...: builds more targets in the directory of deploy/package/guided, which has no preset.
+build_guided() { cmake --build build/guided -j "${JOBS:-$(nproc)}" --target "$@"; }
+
+# use_previous_release [--optimized]: gives the tests that release's programs, which are built unless the caller has named them.
 use_previous_release() {
-  [[ -n ${HOLDFAST_PREVIOUS_BIN:-} ]] || HOLDFAST_PREVIOUS_BIN=$(tests/support/build_release "$(<tests/support/previous_release)")
+  [[ -n ${HOLDFAST_PREVIOUS_BIN:-} ]] || HOLDFAST_PREVIOUS_BIN=$(tests/support/build_release "$@" "$(<tests/support/previous_release)")
   export HOLDFAST_PREVIOUS_BIN
 }
 
 # Adds the cases that are marked `long`. Some of them need 0.4.0, as a peer that is missing newer features.
 use_long_cases() {
-  use_previous_release
+  use_previous_release --optimized # tests/bench/costs needs that build anyway.
   [[ -n ${HOLDFAST_0_4_BIN:-} ]] || HOLDFAST_0_4_BIN=$(tests/support/build_release 517ba414)
   export HOLDFAST_0_4_BIN HOLDFAST_LONG=1
 }

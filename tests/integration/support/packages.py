@@ -34,7 +34,9 @@ def make_packages():
         fcntl.flock(made_by, fcntl.LOCK_EX)
         made_by.seek(0)
         if made_by.read() != RUN:
-            _type("\n".join(MAKE) if BIN.parent.name == "release" else f"cmake --build {BIN.parent} --target deb")
+            # The guided build already has the packages that a release ships, and the gate may be compiling tests in its directory.
+            if BIN.parent.name != "guided":
+                _type("\n".join(MAKE) if BIN.parent.name == "release" else f"cmake --build {BIN.parent} --target deb")
             (package,) = folder.glob("holdfast_*.deb")
             _type(f"cd {folder} && rm -rf old && dpkg-deb -R {package} old")
             control = folder / "old/DEBIAN/control"

@@ -2,7 +2,7 @@
 
 HOLDFAST_CI    Makes a missing peer a failure.
 HOLDFAST_LONG  Adds the cases that are marked `long`.
-HOLDFAST_DRAW  The text from which CI draws its share of the long cases. By default, CI uses the commit's hash.
+HOLDFAST_DRAW  The text from which CI draws its long cases, and the gate its files with I/O threads. Both default to the commit's hash.
 """
 
 import hashlib
@@ -32,6 +32,12 @@ def includes(item: pytest.Item, tier: str | None) -> bool:
 def draw(names: Iterable[str], count: int, seed: str = DRAW) -> list[str]:
     """Chooses `count` names. The choice depends on neither their order nor the version of Python."""
     return sorted(names, key=lambda name: hashlib.sha256(f"{seed} {name}".encode()).digest())[:count]
+
+
+def draws_io_threads(item: pytest.Item) -> bool:
+    """Chooses about half of the files. Their slow cases are left to the search's job `io-threads`."""
+    is_slow = item.get_closest_marker("long") or item.get_closest_marker("ci")
+    return not is_slow and draw(["with", "without"], 1, f"{DRAW} {item.path.name}") == ["with"]
 
 
 def cases(names: Iterable[str], fast: Iterable[str] = (), ci: Iterable[str] = ()) -> list:

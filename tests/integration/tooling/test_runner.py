@@ -165,6 +165,25 @@ def test_ci_runs_the_cited_events_and_a_reproducible_share_of_the_others():
     assert set() < collected("-m", "not ci") < first
 
 
+def test_the_commit_gives_io_threads_to_half_of_the_files_and_to_their_shared_fixtures(tmp_path: pathlib.Path) -> None:
+    for number in range(40):
+        (tmp_path / f"test_{number}.py").write_text(
+            "import os, pytest\n"
+            "@pytest.fixture(scope='module')\ndef threads(): return os.environ.get('HOLDFAST_IO_THREADS')\n"
+            "def test_fails_with_threads(threads): assert not threads\n")
+
+    def files_with_threads(commit: str, *options: str) -> set[str]:
+        done = run(sys.executable, "-B", "-m", "pytest", "-p", "conftest", *options, cwd=tmp_path, PYTHONPATH=str(ROOT / "tests"),
+                   HOLDFAST_DRAW=commit)
+        files = set(re.findall(r"FAILED (\w+)", done.stdout))
+        assert f"{40 - len(files)} passed" in done.stdout and done.stdout.count("HOLDFAST_IO_THREADS=3") == len(files)
+        return files
+
+    first, again, second = (files_with_threads(commit, "--draw-io-threads") for commit in "aab")
+    assert first == again != second and 10 < len(first) < 30
+    assert files_with_threads("a") == set()
+
+
 def test_the_parts_of_a_job_together_run_every_event_once():
     one, two = (collected(f"--part={part}/2", HOLDFAST_LONG="1", HOLDFAST_PREVIOUS_BIN="previous") for part in (1, 2))
     assert one and two and not one & two
