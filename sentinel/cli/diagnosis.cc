@@ -155,8 +155,7 @@ void check_archiver(Findings& findings, const Service& archiver, std::span<const
 
 // A node that wants a password is reachable, which is all that a host without the nodes' password can learn.
 bool is_reached(const Probe& probe) {
-  return probe.fault == Fault::none || predates_view(probe) ||
-         (probe.server.role == Role::node && probe.fault == Fault::needs_password);
+  return probe.fault == Fault::none || (probe.server.role == Role::node && probe.fault == Fault::needs_password);
 }
 
 void report_reached(Findings& findings, std::span<const Probe> probes) {
@@ -304,10 +303,6 @@ Findings diagnose_group(const ConnectionFacts& facts) {
       if (group.at("health") == "down") continue;  // No proxy can serve then.
       for (const ProxyProbe& proxy : facts.proxies) check_proxy(findings, proxy, facts.target);
     }
-  } else if (std::ranges::any_of(facts.sentinels, predates_view)) {
-    findings.push_back({Level::warning,
-                        "The sentinels run Holdfast 0.5.0 or earlier, which does not report a group's health.",
-                        "'holdfast status' shows what they know."});
   }
   return findings;
 }

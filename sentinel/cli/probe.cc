@@ -15,14 +15,14 @@ namespace holdfast::sentinel::cli {
 
 namespace {
 
-constexpr std::string_view kUnknownPath = "ERR no such path";
-
 Explanation explain_rejection(const Probe& probe, const std::string& who) {
   const std::string& error = probe.detail;
   if (lacks_group(probe)) {
     return {who + " monitors no group of this name.", "Use the same group name on all hosts."};
   }
-  if (predates_view(probe)) return {who + " runs Holdfast 0.5.0 or earlier.", "Upgrade it."};
+  if (error.starts_with("ERR no such path")) {
+    return {who + " runs Holdfast 0.5.0 or earlier.", "Upgrade every process of the group to 0.6.0 first."};
+  }
   if (probe.server.role == Role::sentinel && error.starts_with("ERR unknown")) {
     return {who + " is not a Holdfast sentinel.", "Check the port, and which program listens there."};
   }
@@ -105,10 +105,6 @@ std::optional<Json> view_of(const Probe& sentinel) {
   Json view = Json::parse(sentinel.replies.front().text, nullptr, false);
   if (!view.is_object() || !view.contains("groups") || !view["groups"].is_array()) return std::nullopt;
   return std::make_optional<Json>(std::move(view));
-}
-
-bool predates_view(const Probe& sentinel) {
-  return sentinel.fault == Fault::rejected && sentinel.detail.starts_with(kUnknownPath);
 }
 
 bool lacks_group(const Probe& sentinel) { return sentinel.detail.contains("No such master"); }

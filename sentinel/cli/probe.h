@@ -49,7 +49,6 @@ Explanation explain(const Probe& probe, std::string_view password_file, const Pr
 std::vector<std::vector<std::string>> sentinel_questions(const std::string& group);
 std::vector<std::vector<std::string>> node_questions();
 std::optional<Json> view_of(const Probe& sentinel);
-bool predates_view(const Probe& sentinel);  // It runs Holdfast 0.5.0 or earlier.
 bool lacks_group(const Probe& sentinel);
 bool is_strict(const Probe& node);
 // Returns the password hashes of the applications' user, or nothing if the node has not shown such a user.

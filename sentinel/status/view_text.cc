@@ -81,9 +81,9 @@ std::string headline_text(const Json& group, const StatusView& view) {
         "Do not stop a host now." + (group.at("health") == "healthy" ? " " + text_at(group, "may_stop_reason") : ""));
   }
   for (const Json& note : group.at("notes")) add("", printable(note.get<std::string>()));
-  if (const auto archive = group.find("archive"); archive != group.end() && !archive->is_null()) {
-    add(archive->at("stale") == true ? "Warning: " : "", text_at(*archive, "summary"));
-    add("", text_at(*archive, "next_step"));
+  if (const Json& archive = group.at("archive"); !archive.is_null()) {
+    add(archive.at("stale") == true ? "Warning: " : "", text_at(archive, "summary"));
+    add("", text_at(archive, "next_step"));
   }
   return text;
 }

@@ -166,7 +166,7 @@ Result<GroupView> GroupClient::view() const {
   });
   const std::string& password_file = target_.for_sentinels.password_file;
   if (const Probe* best = best_view(probes)) {
-    GroupView view{best->server, view_of(*best), ""};
+    GroupView view{best->server, *view_of(*best), ""};
     if (const Probe& own = probes.front(); best != &own && own.server.member.empty()) {
       const auto own_view = view_of(own);
       view.note = fmt::format("{} This is the view of {}.",
@@ -177,9 +177,6 @@ Result<GroupView> GroupClient::view() const {
     }
     return view;
   }
-  if (const auto old = std::ranges::find_if(probes, predates_view); old != probes.end()) {
-    return GroupView{old->server, std::nullopt, ""};
-  }
   std::string text = "No sentinel has reported the group's state.";
   for (const Probe& probe : probes) {
     const auto [cause, next_step] = explain(probe, password_file);
@@ -189,11 +186,7 @@ Result<GroupView> GroupClient::view() const {
 }
 
 Result<Json> GroupClient::group_in(const GroupView& view) {
-  if (!view.status) {
-    return fail(
-        "The sentinels run Holdfast 0.5.0 or earlier. Upgrade one of them, or use SENTINEL FAILOVER with redis-cli.");
-  }
-  const Json& groups = view.status->at("groups");
+  const Json& groups = view.status.at("groups");
   if (groups.size() == 1) return Result<Json>(std::in_place, groups[0]);
   if (groups.empty()) return fail("The sentinel monitors no group.");
   std::vector<std::string> names;
@@ -207,11 +200,6 @@ std::optional<Json> GroupClient::try_group() const {
   const auto group = group_in(*seen);
   if (!group) return std::nullopt;
   return std::make_optional<Json>(*group);
-}
-
-Result<StatusAnswer> GroupClient::classic_status(const Server& sentinel, bool json) const {
-  StatusClient client(event_loop(), sentinel.address, sentinel_login_, encryption_.get());
-  return ask_status(client, {.group = target_.group, .json = json});
 }
 
 }  // namespace holdfast::sentinel::cli

@@ -26,8 +26,8 @@ Target with_environment_password(Target target);
 
 struct GroupView {
   Server source;
-  std::optional<Json> status;  // nothing if the sentinel is too old to report it
-  std::string note;            // why this host's own sentinel is not the source
+  Json status;
+  std::string note;  // why this host's own sentinel is not the source
 };
 
 class GroupClient {
@@ -52,8 +52,6 @@ class GroupClient {
   static Result<Json> group_in(const GroupView& view);
   // Returns that group, or nothing.
   std::optional<Json> try_group() const;
-  // Returns what `holdfast-sentinel --status` would show.
-  Result<StatusAnswer> classic_status(const Server& sentinel, bool json) const;
 
  private:
   using Enough = std::function<bool(const Probe& finished, bool late)>;

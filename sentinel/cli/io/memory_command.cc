@@ -63,7 +63,6 @@ Result<std::vector<Server>> nodes_for_analysis(const GroupClient& client, const 
   }
   const auto view = client.view();
   if (!view) return fail("{}\nTo analyze a node without its sentinels, use --node.", view.error().text);
-  if (!view->status) return fail("The sentinels run Holdfast 0.5.0 or earlier. Upgrade one of them, or use --node.");
   const auto group = GroupClient::group_in(*view);
   if (!group) return std::unexpected(group.error());
   if (request.operands.empty()) return nodes_to_analyze(*group);

@@ -66,7 +66,7 @@ Result<RestoreTarget> RestoreTarget::open(const Request& request, const std::str
 
 std::expected<Server, RestoreTarget::Setback> RestoreTarget::ask_sentinels() const {
   const auto view = client_.view();
-  if (view && view->status) {
+  if (view) {
     const auto group = GroupClient::group_in(*view);
     if (!group) return std::unexpected(Setback{group.error()});
     const Json& primary = group->at("primary");
@@ -74,7 +74,7 @@ std::expected<Server, RestoreTarget::Setback> RestoreTarget::ask_sentinels() con
     return Server{
         fmt::format("the primary of {}", group->value("name", "")), Role::node, {primary.at("ip"), primary.at("port")}};
   }
-  // The sentinels of Redis, Valkey and Holdfast 0.5.0 have no view.
+  // The sentinels of Redis and Valkey have no view.
   const std::string group = client_.target().group.empty() ? "mymaster" : client_.target().group;
   for (const Server& sentinel : client_.target().sentinels) {
     if (interruption_flag()) break;
@@ -84,10 +84,8 @@ std::expected<Server, RestoreTarget::Setback> RestoreTarget::ask_sentinels() con
     const auto port = static_cast<uint16_t>(parse_uint64(address[1].text).value_or(0));
     return Server{"the primary of " + group, Role::node, {address[0].text, port}};
   }
-  const std::string cause =
-      view ? fmt::format("The sentinels monitor no group named {}.", printable(group)) : view.error().text;
   return std::unexpected(
-      Setback{{cause + "\nTo restore without the sentinels, name a server with --into."}, has_connected_});
+      Setback{{view.error().text + "\nTo restore without the sentinels, name a server with --into."}, has_connected_});
 }
 
 RestoreTarget::Attempt RestoreTarget::connect_to(const Server& server) {

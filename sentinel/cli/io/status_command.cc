@@ -20,17 +20,8 @@ void unmark_sentinel(Json& status) {
   }
 }
 
-Result<StatusAnswer> answer_from(const GroupClient& client, const GroupView& view, bool json) {
-  if (!view.status) {
-    auto answer = client.classic_status(view.source, json);
-    if (!answer) return answer;
-    if (!json)
-      answer->text +=
-          "\nThe sentinels run Holdfast 0.5.0 or earlier, which does not report whether a group is healthy.\n";
-    answer->status = answer->status == 0 ? kUnknownHealth : kDown;
-    return answer;
-  }
-  Json status = *view.status;
+StatusAnswer answer_from(const GroupView& view, bool json) {
+  Json status = view.status;
   const std::string health = status.at("health");
   const int exit_status = health == "healthy" ? kHealthy : health == "degraded" ? kDegraded : kDown;
   if (json) return StatusAnswer{plain_json(status), exit_status};
@@ -48,17 +39,15 @@ const GroupClient& refreshed(GroupClient& client) {
 Result<StatusAnswer> current_answer(const GroupClient& client, bool json) {
   const auto view = client.view();
   if (!view) return std::unexpected(view.error());
-  return answer_from(client, *view, json);
+  return answer_from(*view, json);
 }
 
 // Returns why no host may be stopped, or nothing if one may.
 std::optional<std::string> stop_obstacle_in(const Result<GroupView>& view) {
   if (!view) return view.error().text;
-  if (!view->status)
-    return "The sentinels run Holdfast 0.5.0 or earlier, which cannot tell when a host may be stopped.";
   // The other sentinels may not have noticed yet that this host's has stopped.
   if (!view->note.empty()) return view->note;
-  const Json& groups = view->status->at("groups");
+  const Json& groups = view->status.at("groups");
   if (groups.empty()) return "The sentinel monitors no group.";
   for (const Json& group : groups) {
     if (!group.value("may_stop_host", false)) return printable(group.value("may_stop_reason", ""));
@@ -82,10 +71,9 @@ Result<int> wait_for_spare_host(GroupClient& client, const Request& request) {
     return !obstacle;
   });
   if (!view) return std::unexpected(view.error());
-  const auto answer = answer_from(client, *view, request.json);
-  if (!answer) return std::unexpected(answer.error());
-  write_output(answer->text);
-  return may_stop ? 0 : std::max<int>(answer->status, kDegraded);
+  const StatusAnswer answer = answer_from(*view, request.json);
+  write_output(answer.text);
+  return may_stop ? 0 : std::max<int>(answer.status, kDegraded);
 }
 
 }  // namespace

@@ -92,7 +92,6 @@ class TopWatcher {
     }
     const auto view = client_.view();
     if (!view) return fail("{}\nTo watch a node without its sentinels, use --node.", view.error().text);
-    if (!view->status) return fail("The sentinels run Holdfast 0.5.0 or earlier. Upgrade one of them, or use --node.");
     auto group = GroupClient::group_in(*view);
     if (!group) return std::unexpected(group.error());
     options_.group = group->value("name", "");

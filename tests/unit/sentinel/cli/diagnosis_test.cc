@@ -118,7 +118,13 @@ TEST(CliProbe, TellsAWrongPasswordFromOtherRefusals) {
   EXPECT_EQ(fault(login, {error_reply("WRONGPASS x"), error_reply("NOAUTH x")}), Fault::wrong_password);
   EXPECT_EQ(fault({}, {error_reply("NOAUTH x")}), Fault::needs_password);
   EXPECT_EQ(fault(login, {error_reply("ERR AUTH called without any password configured"), {}}), Fault::none);
-  EXPECT_TRUE(predates_view(answered_probe(server, {}, std::vector{error_reply("ERR no such path: /api/v1/status")})));
+}
+
+TEST(CliProbe, AnOlderSentinelMustBeUpgraded) {
+  const Probe probe = answered_probe(server_of("db2", Role::sentinel), {},
+                                     std::vector{error_reply("ERR no such path: /api/v1/status")});
+  EXPECT_EQ(explain(probe, "").cause, "The sentinel of db2 runs Holdfast 0.5.0 or earlier.");
+  EXPECT_EQ(explain(probe, "").next_step, "Upgrade every process of the group to 0.6.0 first.");
 }
 
 TEST(CliProbe, PrefersASentinelThatReachesAMajority) {

@@ -37,10 +37,7 @@ TEST(ViewText, ShowsTheHeadlineTheMembersAndTheirProblems) {
 
 TEST(ViewText, ShowsTheArchiveOnlyIfThereIsOne) {
   SampleGroup group;
-  Json older = document_of({group});
-  EXPECT_THAT(view_text(older, {}), ::testing::Not(HasSubstr("archive")));
-  older["groups"][0].erase("archive");
-  EXPECT_THAT(view_text(older, {}), ::testing::StartsWith("shop is healthy."));
+  EXPECT_THAT(view_text(document_of({group}), {}), ::testing::Not(HasSubstr("archive")));
   group.condition(1).archived_until_unix_ms = 0;
   EXPECT_THAT(view_text(document_of({group}), {}), HasSubstr("\nWarning: The archiver has stored nothing yet"));
   group.condition(1).archived_until_unix_ms = 1;
