@@ -27,13 +27,13 @@ holdfast_library(sentinel/metrics DEPENDS common/base common/time common/metrics
 # view/ computes the one view of a group that the command, the page and the API show.
 holdfast_library(sentinel/view DEPENDS common/http common/page common/quorum sentinel/model sentinel/metrics)
 holdfast_library(sentinel/page DEPENDS common/base common/http common/page sentinel/model sentinel/metrics sentinel/view)
-# What people read on a terminal; io/ asks a running sentinel for it.
+# What people read on a terminal; cli/io asks a running sentinel for it.
 holdfast_library(sentinel/status DEPENDS common/base common/page sentinel/metrics sentinel/view sentinel/page)
 holdfast_library(sentinel/commands DEPENDS common/base common/time common/command common/hello common/server
                  common/handlers sentinel/model sentinel/core sentinel/options)
 holdfast_library(sentinel/io ASIO DEPENDS common/base common/time common/fs common/log common/access common/config
-                 common/hello common/metrics common/net common/http common/tls common/page common/server common/handlers
-                 sentinel/model sentinel/core sentinel/state sentinel/metrics sentinel/page sentinel/status
+                 common/hello common/metrics common/net common/http common/server common/handlers
+                 sentinel/model sentinel/core sentinel/state sentinel/metrics sentinel/page
                  sentinel/view sentinel/commands common/process)
 # start/ has the steps of starting the process that a sentinel and the proxy share.
 holdfast_library(sentinel/start DEPENDS common/base common/fs common/log common/process common/config common/tls
@@ -63,7 +63,7 @@ holdfast_library(sentinel/cli GENERATED ${cli_samples} DEPENDS common/base commo
                  common/page common/archive sentinel/metrics sentinel/status LIBRARIES OpenSSL::Crypto)
 holdfast_library(sentinel/cli/io ASIO DEPENDS common/base common/time common/fs common/log common/config common/net
                  common/process common/tls common/resp common/page common/archive common/archive/io sentinel/status
-                 sentinel/io sentinel/cli)
+                 sentinel/cli)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-sentinel main.cc)

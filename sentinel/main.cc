@@ -48,7 +48,6 @@
 #include "sentinel/cli/io/program.h"
 #include "sentinel/cli/request.h"
 #include "sentinel/io/sentinel_server.h"
-#include "sentinel/io/status_program.h"
 #include "sentinel/options/script_path.h"
 #include "sentinel/options/sentinel_options.h"
 #include "sentinel/proxy/io/proxy_program.h"
@@ -474,7 +473,7 @@ int main_with(std::span<const std::string> arguments) {
   if (arguments.size() > 1 && cli::is_command_word(arguments[1]) && ::access(arguments[1].c_str(), F_OK) != 0) {
     print(stderr, fmt::format("There is no config file named '{0}'. Did you mean 'holdfast {0}'?\n", arguments[1]));
   }
-  if (arguments.size() > 1 && arguments[1] == "--status") return run_status(arguments.subspan(2));
+  if (arguments.size() > 1 && arguments[1] == "--status") return cli::run_sentinel_status(arguments.subspan(2));
   std::vector<std::string> words(arguments.begin(), arguments.end());
   const bool as_proxy = std::erase(words, "--proxy") > 0 || program == "holdfast-proxy";
   if (as_proxy && words.size() > 1 && words[1] == "--reload") return proxy::run_reload(std::span(words).subspan(2));

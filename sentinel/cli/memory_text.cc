@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "common/page/words.h"
-#include "sentinel/status/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

@@ -15,12 +15,14 @@ namespace holdfast::sentinel::cli {
 
 namespace {
 
+constexpr std::string_view kUnknownPath = "ERR no such path";
+
 Explanation explain_rejection(const Probe& probe, const std::string& who) {
   const std::string& error = probe.detail;
   if (lacks_group(probe)) {
     return {who + " monitors no group of this name.", "Use the same group name on all hosts."};
   }
-  if (error.starts_with("ERR no such path")) {
+  if (error.starts_with(kUnknownPath)) {
     return {who + " runs Holdfast 0.5.0 or earlier.", "Upgrade every process of the group to 0.6.0 first."};
   }
   if (probe.server.role == Role::sentinel && error.starts_with("ERR unknown")) {
@@ -46,7 +48,9 @@ Probe answered_probe(const Server& server, access::Login login, std::span<const 
   const resp::Reply& first = replies[logins];
   if (!first.is_error()) {
     const auto answers = replies.subspan(logins);
-    return {server, Fault::none, "", {answers.begin(), answers.end()}};
+    const auto is_wrong = [](const resp::Reply& reply) { return reply.text.starts_with("WRONGPASS"); };
+    const bool is_refused = logins > 0 && std::ranges::all_of(replies.first(logins), is_wrong);
+    return {server, Fault::none, "", {answers.begin(), answers.end()}, is_refused};
   }
   if (!first.text.starts_with("NOAUTH")) return {server, Fault::rejected, first.text, {}};
   if (logins == 0) return {server, Fault::needs_password, "", {}};
@@ -90,6 +94,37 @@ Explanation explain(const Probe& probe, std::string_view password_file, const Pr
       return explain_rejection(probe, who);
   }
   return {who + " has sent a reply that this version cannot read.", "Upgrade this host."};
+}
+
+std::string status_failure(const Probe& probe) {
+  const std::string where = printable(page::address_text(probe.server.address));
+  const std::string& error = probe.detail;
+  if (probe.fault == Fault::none) return where + " sent a reply that is not JSON";
+  if (probe.fault == Fault::refused)
+    return fmt::format("Nothing is listening on {}: is the sentinel running, and is this its port?", where);
+  if (probe.fault == Fault::silent) return where + " does not respond";
+  if (probe.fault == Fault::needs_password)
+    return where + " requires a password: set REDISCLI_AUTH, or use --pass (and --user)";
+  if (probe.fault == Fault::wrong_password) return where + " does not accept this user and password";
+  if (error.starts_with("Protocol error"))
+    return where + " does not speak Redis's protocol: is it another port, such as http-port?";
+  if (error.starts_with("NOPERM")) return where + ": this user needs the permission +sentinel|api";
+  if (error.starts_with(kUnknownPath)) return where + " runs Holdfast 0.5.0 or earlier: upgrade it to 0.6.0 first";
+  if (lacks_group(probe)) return where + " monitors no group with this name";
+  if (probe.fault == Fault::rejected && error.contains("nknown")) return where + " is not a Holdfast sentinel";
+  return fmt::format("{}: {}", where, printable(error));
+}
+
+std::expected<std::vector<Json>, Probe> documents_of(const Probe& sentinel) {
+  if (sentinel.fault != Fault::none) return std::unexpected(sentinel);
+  if (sentinel.is_login_refused) return std::unexpected(Probe{sentinel.server, Fault::wrong_password});
+  std::vector<Json> documents;
+  for (const resp::Reply& reply : sentinel.replies) {
+    if (reply.is_error()) return std::unexpected(Probe{sentinel.server, Fault::rejected, reply.text});
+    documents.push_back(Json::parse(reply.text, nullptr, false));
+    if (documents.back().is_discarded()) return std::unexpected(Probe{sentinel.server, Fault::none});
+  }
+  return documents;
 }
 
 std::vector<std::vector<std::string>> sentinel_questions(const std::string& group) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -31,6 +32,7 @@ struct Probe {
   Fault fault = Fault::silent;
   std::string detail;
   std::vector<resp::Reply> replies;  // without those to the login
+  bool is_login_refused = false;     // The replies are then those to the default user.
 };
 
 Probe failed_probe(const Server& server, const Error& error, bool in_dns);
@@ -44,6 +46,12 @@ struct Explanation {
 // `password_file` is where this host has its password, if it is in a file. The explanation also covers `alike`, which is the
 // member's other server if that has failed in the same way.
 Explanation explain(const Probe& probe, std::string_view password_file, const Probe* alike = nullptr);
+
+// Explains a failure in the terms of `holdfast-sentinel --status`, whose options differ and which knows only one address.
+std::string status_failure(const Probe& probe);
+
+// Parses the replies to SENTINEL API. Fails if any of them is an error or not JSON, or if the login was refused.
+std::expected<std::vector<Json>, Probe> documents_of(const Probe& sentinel);
 
 // These read the replies to the commands that the first two functions return.
 std::vector<std::vector<std::string>> sentinel_questions(const std::string& group);

@@ -108,6 +108,8 @@ constexpr OptionRow kOptionRows[] = {
     {"--dir", "DIR", set_of({Command::dev}), &Request::directory, "keep the data and server logs in this directory"},
     {"--watch", "", set_of({Command::status}), &Request::watch, "refresh until you press Ctrl-C"},
     {"--json", "", set_of({Command::status}), &Request::json, "print JSON, the same as /api/v1/status"},
+    {"--history", "", set_of({Command::status}), &Request::history,
+     "show one sentinel's last failovers in full detail"},
     {"--wait", "", set_of({Command::status}), &Request::wait, "exit with 0 once any one host may be stopped"},
     {"--timeout", "SECONDS", set_of({Command::status}), &Request::timeout_seconds, "limit --wait to this time"},
     {"--duration", "SECONDS", set_of({Command::top}), &Request::duration_seconds,
@@ -384,6 +386,7 @@ Result<> check_request(const Request& request, const CommandRow& command) {
   if (request.command == Command::memory) return check_memory(request);
   if (request.command == Command::backup_restore) return check_restore(request);
   if (request.watch && request.wait) return fail("Use either --watch or --wait.");
+  if (request.history && request.wait) return fail("Use either --history or --wait.");
   if (request.timeout_seconds != 0 && !request.wait) return fail("--timeout applies only to --wait.");
   return request.command == Command::top ? check_top(request) : Result<>();
 }

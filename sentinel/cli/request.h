@@ -42,7 +42,7 @@ struct Request {
   uint16_t port = 0;            // 0: not given
   int64_t timeout_seconds = 0;  // 0: no limit
   bool cache = false, generate_password = false, ask_password = false, yes = false;
-  bool json = false, watch = false, wait = false, tls_verify_names = false;
+  bool json = false, history = false, watch = false, wait = false, tls_verify_names = false;
 
   // These are for top and memory. The numbers are 0 if they are not given.
   std::string node, sort, rdb;

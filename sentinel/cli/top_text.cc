@@ -11,7 +11,6 @@
 
 #include "common/base/text.h"
 #include "common/page/words.h"
-#include "sentinel/status/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

@@ -11,8 +11,8 @@ namespace holdfast::sentinel {
 
 const std::string_view kStatusUsage =
     "Usage: holdfast-sentinel --status [host:port] [options]\n\n"
-    "Asks a running sentinel (127.0.0.1:26379) for the state of its groups: whether clients can write, the\n"
-    "primary, the replicas' lag, which replica would take over, and the last failovers.\n\n"
+    "Asks a running sentinel (127.0.0.1:26379) for the state of its groups, and prints it as 'holdfast status'\n"
+    "does: their health, their members, which replica would take over, and the last changes of primary.\n\n"
     "  --group NAME      show only this group\n"
     "  --history         show only the last failovers, in full detail\n"
     "  --watch           refresh until Ctrl-C is pressed\n"

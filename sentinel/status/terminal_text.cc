@@ -91,24 +91,6 @@ std::string Table::text(bool colours) const {
   return text;
 }
 
-std::string paragraph(const std::vector<std::string>& phrases, size_t indent, size_t width) {
-  std::string text(indent, ' ');
-  size_t used = indent;
-  for (size_t i = 0; i < phrases.size(); ++i) {
-    const size_t length = width_of(phrases[i]) + 1;  // with a comma
-    if (i > 0 && width > 0 && used + 1 + length > width) {
-      text += ",\n" + std::string(indent, ' ');
-      used = indent;
-    } else if (i > 0) {
-      text += ", ";
-      used += 2;
-    }
-    text += phrases[i];
-    used += length - 1;
-  }
-  return text + '\n';
-}
-
 std::string wrapped(std::string_view text, size_t first_indent, size_t indent, size_t width) {
   std::string lines(first_indent, ' ');
   size_t used = first_indent;

@@ -8,6 +8,12 @@
 
 namespace holdfast::sentinel {
 
+struct StatusView {
+  int64_t now_unix_ms = 0;
+  size_t width = 0;      // of the terminal; 0: lines may have any length
+  bool colours = false;  // only on a terminal
+};
+
 // Returns text from outside (names, addresses, errors) so that it cannot move the cursor, change colours or reorder the
 // line: such characters, and bytes that are no UTF-8, are shown as \x1b or \u202e.
 std::string printable(std::string_view text);
@@ -31,9 +37,6 @@ class Table {
  private:
   std::vector<std::vector<Cell>> rows_;
 };
-
-// Joins phrases by ", " into lines of at most `width` characters (0: one line), each after `indent` spaces.
-std::string paragraph(const std::vector<std::string>& phrases, size_t indent, size_t width);
 
 // Breaks sentences into lines of at most `width` characters (0: one line). The first line has its own indentation.
 std::string wrapped(std::string_view text, size_t first_indent, size_t indent, size_t width);

@@ -1,15 +1,19 @@
 #include "sentinel/status/view_text.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 
 #include "common/page/words.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/page/failover_bars.h"
+#include "sentinel/view/phrases.h"
 
 namespace holdfast::sentinel {
 
 namespace {
 
 constexpr size_t kChangesPrinted = 5;
+constexpr size_t kGroupNameWidth = 24;
 
 std::string text_at(const Json& json, const char* field) { return printable(json.at(field).get<std::string>()); }
 
@@ -24,17 +28,25 @@ std::string coloured(const std::string& text, Tone tone, const StatusView& view)
 
 std::string size_text(const Json& bytes) { return bytes.is_number() ? page::size_words(bytes.get<uint64_t>()) : "-"; }
 
+std::string group_label(const std::string& name, const StatusView& view) {
+  return shortened(printable(name), view.width == 0 ? 0 : kGroupNameWidth);
+}
+
+Table table_with(std::initializer_list<const char*> headings) {
+  std::vector<Table::Cell> row;
+  for (const char* heading : headings) row.push_back({heading, Tone::heading});
+  Table table;
+  table.add(std::move(row));
+  return table;
+}
+
 Table::Cell process_cell(const Json& process) {
   if (process.is_null()) return {"-"};
   return {text_at(process, "state") + (process.value("is_this", false) ? " (this one)" : ""), tone_of(process)};
 }
 
 std::string members_text(const Json& group, const StatusView& view) {
-  Table table;
-  std::vector<Table::Cell> headings;
-  for (const char* name : {"MEMBER", "ROLE", "NODE", "SENTINEL", "BEHIND", "MEMORY", "DISK FREE", "VERSION"})
-    headings.push_back({name, Tone::heading});
-  table.add(std::move(headings));
+  Table table = table_with({"MEMBER", "ROLE", "NODE", "SENTINEL", "BEHIND", "MEMORY", "DISK FREE", "VERSION"});
   for (const Json& member : group.at("members")) {
     const std::string role = text_at(member, "role");
     std::string version = text_at(member, "version");
@@ -72,8 +84,11 @@ std::string headline_text(const Json& group, const StatusView& view) {
   add("", text_at(group, "summary"));
   add("", text_at(group, "outlook"));
   add("Next step: ", text_at(group, "next_step"));
-  if (const Json& recovery = group.at("recovery"); !recovery.is_null())
+  if (const Json& recovery = group.at("recovery"); !recovery.is_null()) {
     add("If you recover: ", text_at(recovery, "loss"));
+    const auto command = recovery.at("command").get<std::vector<std::string>>();
+    text += printable(fmt::format("The sentinel's own command for that is: {}", fmt::join(command, " "))) + '\n';
+  }
   if (group.at("may_stop_host") == true) {
     add("", "Any one host may be stopped now.");
   } else if (group.at("health") != "down") {
@@ -86,6 +101,14 @@ std::string headline_text(const Json& group, const StatusView& view) {
     add("", text_at(archive, "next_step"));
   }
   return text;
+}
+
+// A sentinel of 0.6.0 reports no details.
+std::string details_text(const Json& group, const StatusView& view) {
+  std::string text;
+  for (const Json& detail : group.value("details", Json::array()))
+    text += wrapped(printable(detail.get<std::string>()), 0, 2, view.width);
+  return text.empty() ? "" : '\n' + text;
 }
 
 std::string proxies_text(const Json& group, const StatusView& view) {
@@ -108,29 +131,58 @@ std::string changes_text(const Json& group, const StatusView& view) {
 std::string one_group_text(const Json& group, const StatusView& view) {
   const std::string problems = problem_lines(group, view, text_at(group, "next_step"));
   return headline_text(group, view) + '\n' + members_text(group, view) + (problems.empty() ? "" : '\n' + problems) +
-         proxies_text(group, view) + changes_text(group, view);
+         details_text(group, view) + proxies_text(group, view) + changes_text(group, view);
+}
+
+// Returns the summary of one group among many, and the causes of its members' problems.
+std::string trouble_text(const Json& group, const StatusView& view) {
+  std::string text = wrapped(text_at(group, "name") + ": " + text_at(group, "summary"), 0, 2, view.width);
+  for (const Json& member : group.at("members")) {
+    for (const Json& problem : member.at("problems")) text += wrapped(text_at(problem, "cause"), 2, 2, view.width);
+  }
+  return text;
 }
 
 // The groups in trouble come first.
 std::string many_groups_text(const Json& groups, const StatusView& view) {
-  Table table;
-  table.add(
-      {{"GROUP", Tone::heading}, {"HEALTH", Tone::heading}, {"PRIMARY", Tone::heading}, {"DETAILS", Tone::heading}});
-  std::string counts;
+  Table table = table_with({"GROUP", "HEALTH", "PRIMARY", "BEHIND"});
+  std::string counts, troubles;
   for (const char* health : {"down", "degraded", "healthy"}) {
     size_t count = 0;
     for (const Json& group : groups) {
       if (group.at("health") != health) continue;
       ++count;
+      Json most_behind;  // Null is less than any number.
+      for (const Json& member : group.at("members")) most_behind = std::max(most_behind, member.at("lag_bytes"));
       const Json& primary = group.at("primary");
-      table.add({{text_at(group, "name")},
+      table.add({{group_label(group.at("name"), view)},
                  {health, tone_of(group)},
                  {primary.is_null() ? "-" : text_at(primary, "member")},
-                 {tone_of(group) == Tone::good ? "" : text_at(group, "summary")}});
+                 {size_text(most_behind)}});
+      if (tone_of(group) != Tone::good) troubles += trouble_text(group, view);
     }
     if (count > 0) counts += fmt::format("{}{} {}", counts.empty() ? "" : ", ", count, health);
   }
-  return fmt::format("{} groups: {}.\n\n{}", groups.size(), counts, table.text(view.colours));
+  return fmt::format("{} groups: {}.\n\n{}{}", groups.size(), counts, table.text(view.colours),
+                     troubles.empty() ? "" : '\n' + troubles);
+}
+
+std::string failover_text(const FailoverRecord& record, const StatusView& view) {
+  const auto address = [](const Endpoint& node) { return printable(page::address_text(node)); };
+  std::string text =
+      fmt::format("{}  {}  {}", local_time_text(record.started_unix_ms), group_label(record.primary, view),
+                  record.from.port == 0 ? "no primary" : address(record.from));
+  text += record.to ? " -> " + address(*record.to) : " was not replaced";
+  if (record.unavailable) text += "  no writes for " + page::span_words(*record.unavailable);
+  std::vector<std::string> phrases = {printable(trigger_phrase(record.trigger))};
+  if (!record.reason.empty()) phrases.push_back(printable(record.reason));
+  for (const Stretch& stretch : stretches_of(record))
+    phrases.push_back(fmt::format("{} {}", stretch.says, page::span_words(stretch.time)));
+  if (const auto result = result_phrase(record.result); !result.empty()) phrases.push_back(printable(result));
+  text += '\n' + wrapped(fmt::format("{}", fmt::join(phrases, ", ")), 4, 4, view.width);
+  for (const CandidateVerdict& candidate : record.candidates)
+    text += fmt::format("    {} {}\n", address(candidate.address), printable(verdict_phrase(candidate.verdict)));
+  return text;
 }
 
 }  // namespace
@@ -142,5 +194,13 @@ std::string view_text(const Json& status, const StatusView& view) {
 }
 
 std::string problems_text(const Json& group, const StatusView& view) { return problem_lines(group, view, ""); }
+
+std::string history_text(const Json& history, const StatusView& view) {
+  std::string text;
+  for (const Json& failover : history.at("failovers")) {
+    if (const auto record = record_of(failover.dump())) text += failover_text(*record, view);
+  }
+  return text.empty() ? "No failovers so far.\n" : text;
+}
 
 }  // namespace holdfast::sentinel

@@ -253,6 +253,7 @@ void add_node_problems(std::vector<MemberProblem>& problems, const Subject& s) {
     return problems.push_back(s.fault("busy", "busy", fmt::format("{} {}.", title, phrase),
                                       "Wait for the command, or stop a script with SCRIPT KILL.", unknown));
   }
+  if (disk && troubles.sick) problems.back().cause += " It " + troubles.warnings().front();
   // A primary whose writes wait for its first AOF looks sick, but its disk and its load are not to blame.
   if (node != nullptr && node->aof_base_missing && s.group.strict && !disk) {
     problems.push_back(s.fault(

@@ -143,6 +143,14 @@ constexpr Phrase kTriggers[] = {
     {"unknown", "led by another sentinel"},
 };
 
+constexpr Phrase kStrictStates[] = {
+    {"alone", "Acknowledged writes are on the disk of only one node, so start a second one"},
+    {"unguarded", "Writes are replicated, but too few sentinels keep the membership record for a failover"},
+    {"waiting", "Writes are refused because too few voters can confirm them. See INFO on the primary for the reason"},
+    {"fenced", "Writes are waiting for a failover to complete"},
+    {"starting", "The primary has restarted, and is waiting for the sentinels"},
+};
+
 std::string_view find(std::span<const Phrase> phrases, std::string_view word, std::string_view otherwise) {
   const auto found = std::ranges::find(phrases, word, &Phrase::word);
   return found == phrases.end() ? otherwise : found->says;
@@ -161,30 +169,10 @@ std::string_view phase_phrase(std::string_view phase) { return find(kPhasePhrase
 std::string_view result_phrase(std::string_view result) { return find(kResults, result, result); }
 std::string_view trigger_phrase(std::string_view trigger) { return find(kTriggers, trigger, trigger); }
 
-std::string strict_phrase(const StrictView& strict, int64_t now_unix_ms) {
-  std::string text;
-  if (strict.state == "on") {
-    text = fmt::format("Every acknowledged write is on {} nodes.", strict.copies_of_write);
-  } else if (strict.state == "alone") {
-    text =
-        "Acknowledged writes are on the disk of only one node. Start a second node, or the next crash"
-        " will cause an outage.";
-  } else if (strict.state == "unguarded") {
-    text = "Writes are replicated, but too few sentinels keep the membership record for a failover.";
-  } else if (strict.state == "waiting") {
-    text = "Writes are refused because too few voters can confirm them. See INFO on the primary for the reason.";
-  } else if (strict.state == "fenced") {
-    text = "Writes are waiting for a failover to complete.";
-  } else if (strict.state == "starting") {
-    text = strict.voters == 0 ? "Strict mode has not started yet."
-                              : "The primary has restarted, and is waiting for the sentinels.";
-  } else {
-    text = "No node accepts writes at the moment.";
-  }
-  if (!strict.missing.empty()) text += fmt::format(" Missing: {}.", strict.missing);
-  if (strict.loss.epoch > 0 && strict.loss.time > now_unix_ms / 1000 - PossibleLoss::kShownSeconds)
-    text += fmt::format(" {}.", describe(strict.loss));
-  return text;
+std::string strict_phrase(const StrictView& strict) {
+  if (strict.state == "on") return fmt::format("Every acknowledged write is on {} nodes", strict.copies_of_write);
+  if (strict.state == "starting" && strict.voters == 0) return "";
+  return std::string(find(kStrictStates, strict.state, ""));
 }
 
 RefusalPhrase refusal_phrase(std::string_view refusal) {

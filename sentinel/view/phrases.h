@@ -28,8 +28,9 @@ RefusalPhrase refusal_phrase(std::string_view refusal);
 std::string_view result_phrase(std::string_view result);
 std::string_view trigger_phrase(std::string_view trigger);
 
-// What strict mode holds now, or waits for: "Every answered write is on 2 machines."
-std::string strict_phrase(const StrictView& strict, int64_t now_unix_ms);
+// What strict mode guarantees now, or waits for: "Every acknowledged write is on 2 nodes". It is "" before strict mode has
+// started, and if no node serves.
+std::string strict_phrase(const StrictView& strict);
 
 // "10.0.0.3:6379 lacks 1.2 MB, written within 3 days; it has 10 keys, 10.0.0.1:6379 had 3000": what it would cost not to
 // wait for newer data.

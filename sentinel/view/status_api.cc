@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sentinel/metrics/failover_json.h"
+#include "sentinel/view/details.h"
 
 namespace holdfast::sentinel {
 
@@ -65,7 +66,7 @@ Json archive_json(const std::optional<ArchiveStatus>& archive) {
           {"next_step", archive->next_step}};
 }
 
-Json group_json(const MonitoredPrimaryFacts& group, const GroupStatus& status) {
+Json group_json(const MonitoredPrimaryFacts& group, const GroupStatus& status, int64_t now_unix_ms) {
   Json members = Json::array(), proxies = Json::array(), history = Json::array();
   for (const MemberRow& member : status.members) members.push_back(member_json(member));
   for (const ConnectedProxy& proxy : group.proxies)
@@ -93,6 +94,7 @@ Json group_json(const MonitoredPrimaryFacts& group, const GroupStatus& status) {
           {"may_stop_reason", status.why_no_host_may_stop},
           {"recovery", recovery_json(status.recovery)},
           {"notes", status.notes},
+          {"details", details_of(group, status, now_unix_ms)},
           {"archive", archive_json(status.archive)},
           {"members", std::move(members)},
           {"proxies", std::move(proxies)},
@@ -116,7 +118,7 @@ http::Response respond(const SentinelFacts& facts, const std::string* name) {
 void StatusDocument::add(const MonitoredPrimaryFacts& group, int64_t now_unix_ms) {
   const GroupStatus status = status_of(group, now_unix_ms);
   if (worst_) groups_ += ',';
-  groups_ += json_text(group_json(group, status));
+  groups_ += json_text(group_json(group, status, now_unix_ms));
   worst_ = std::max(worst_.value_or(Health::healthy), status.health);
 }
 

@@ -3,7 +3,7 @@
 #include "sentinel/cli/backup_text.h"
 #include "sentinel/cli/io/commands.h"
 #include "sentinel/cli/io/opened_archive.h"
-#include "sentinel/io/status_program.h"
+#include "sentinel/cli/io/terminal.h"
 
 namespace holdfast::sentinel::cli {
 

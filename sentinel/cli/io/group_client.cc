@@ -20,17 +20,19 @@ namespace {
 
 using SteadyClock = std::chrono::steady_clock;
 
-constexpr Millis kConnectTime{2500}, kReplyTime{3500};
+constexpr Millis kReplyTime{1000};      // what remains of the patience after the slowest connection
+constexpr Millis kFetchPatience{6000};  // A document may describe thousands of groups.
 constexpr Millis kPreferenceTime{500};  // for which the first sentinel's view is awaited although another has arrived
 
 // One connection, on which commands are sent once.
 class Exchange final : private net::RespLink::Handler {
  public:
   Exchange(const Server& server, const access::Login& login, const GroupClient::Commands& commands,
-           net::Encryption* encryption)
+           net::Encryption* encryption, Millis patience)
       : probe_{.server = server} {
     link_ = net::RespLink::open(
-        event_loop(), {.address = server.address, .connect_timeout = kConnectTime, .encryption = encryption}, *this);
+        event_loop(), {.address = server.address, .connect_timeout = patience - kReplyTime, .encryption = encryption},
+        *this);
     GroupClient::Commands all = login.commands();
     all.insert(all.end(), commands.begin(), commands.end());
     link_->send(all, [this, login](std::span<const resp::Reply> replies) {
@@ -125,18 +127,18 @@ Result<GroupClient> GroupClient::open(const Request& request) {
   return open(with_environment_password(*std::move(target)));
 }
 
-std::vector<Probe> GroupClient::ask(std::span<const Server> servers, const Commands& commands,
-                                    const Enough& enough) const {
+std::vector<Probe> GroupClient::ask(std::span<const Server> servers, const Commands& commands, const Enough& enough,
+                                    Millis patience) const {
   std::list<Exchange> exchanges;
   for (const Server& server : servers) {
     if (server.role == Role::proxy) {  // Even NOAUTH shows that it has reached the primary.
-      exchanges.emplace_back(server, access::Login(), Commands{{"PING"}}, nullptr);
+      exchanges.emplace_back(server, access::Login(), Commands{{"PING"}}, nullptr, patience);
       continue;
     }
     const bool is_node = server.role == Role::node;
     const Commands questions = is_node ? node_questions() : sentinel_questions(target_.group);
     exchanges.emplace_back(server, is_node ? node_login_ : sentinel_login_, commands.empty() ? questions : commands,
-                           encryption_.get());
+                           encryption_.get(), patience);
   }
   boost::asio::io_context& io = event_loop();
   const auto start = SteadyClock::now();
@@ -144,7 +146,7 @@ std::vector<Probe> GroupClient::ask(std::span<const Server> servers, const Comma
     return enough && exchange.finished() && enough(exchange.probe(), SteadyClock::now() - start >= kPreferenceTime);
   };
   io.restart();
-  while (!io.stopped() && SteadyClock::now() < start + kReplyTime &&
+  while (!io.stopped() && SteadyClock::now() < start + patience &&
          !std::ranges::all_of(exchanges, &Exchange::finished) && std::ranges::none_of(exchanges, suffices)) {
     io.run_one_for(kPreferenceTime);
   }
@@ -157,6 +159,13 @@ std::vector<Probe> GroupClient::probe(std::span<const Server> servers) const { r
 
 Probe GroupClient::send(const Server& server, const std::vector<std::string>& command) const {
   return ask({&server, 1}, {command}, nullptr).front();
+}
+
+std::expected<std::vector<Json>, Probe> GroupClient::fetch(const Server& sentinel,
+                                                           const std::vector<std::string>& paths) const {
+  Commands commands;
+  for (const std::string& path : paths) commands.push_back({"SENTINEL", "API", path});
+  return documents_of(ask({&sentinel, 1}, commands, nullptr, kFetchPatience).front());
 }
 
 Result<GroupView> GroupClient::view() const {

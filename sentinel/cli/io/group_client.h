@@ -12,7 +12,6 @@
 #include "common/time/clock.h"
 #include "common/tls/service.h"
 #include "sentinel/cli/probe.h"
-#include "sentinel/io/status_program.h"
 
 namespace holdfast::sentinel::cli {
 
@@ -46,6 +45,8 @@ class GroupClient {
   // Sends each server the questions for its role.
   std::vector<Probe> probe(std::span<const Server> servers) const;
   Probe send(const Server& server, const std::vector<std::string>& command) const;
+  // Returns the documents at these paths of a sentinel's API, or else the failed probe.
+  std::expected<std::vector<Json>, Probe> fetch(const Server& sentinel, const std::vector<std::string>& paths) const;
   // Fails with an explanation for each sentinel if none of them answers.
   Result<GroupView> view() const;
   // Returns the one group in the view. Fails if there is none, or more than one.
@@ -56,7 +57,8 @@ class GroupClient {
  private:
   using Enough = std::function<bool(const Probe& finished, bool late)>;
 
-  std::vector<Probe> ask(std::span<const Server> servers, const Commands& commands, const Enough& enough) const;
+  std::vector<Probe> ask(std::span<const Server> servers, const Commands& commands, const Enough& enough,
+                         Millis patience = Millis(3500)) const;
 
   Target target_;
   access::Login sentinel_login_, node_login_;

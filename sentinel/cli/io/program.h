@@ -1,4 +1,4 @@
-// The `holdfast` command.
+// The `holdfast` command, and `holdfast-sentinel --status`.
 #pragma once
 
 #include <span>
@@ -8,5 +8,7 @@ namespace holdfast::sentinel::cli {
 
 // `words` are the arguments after the program's name. Returns the exit status.
 int run_command(std::span<const std::string> words);
+// `words` are the arguments after --status. Returns the exit status.
+int run_sentinel_status(std::span<const std::string> words);
 
 }  // namespace holdfast::sentinel::cli

@@ -3,11 +3,15 @@
 
 #include <fmt/format.h>
 
+#include <boost/asio/io_context.hpp>
+#include <functional>
 #include <string>
 #include <string_view>
 
 #include "common/base/result.h"
 #include "common/time/clock.h"
+#include "sentinel/metrics/failover_json.h"
+#include "sentinel/status/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 
@@ -18,6 +22,20 @@ template <class... Args>
 void say(fmt::format_string<Args...> format, Args&&... args) {
   write_output(fmt::format(format, std::forward<Args>(args)...) + "\n");
 }
+
+bool wants_colours();
+StatusView terminal_view(int64_t now_unix_ms);
+// Returns one line. On a terminal, it escapes all characters but ASCII, so that none can act as a control code.
+std::string plain_json(const Json& json);
+
+struct StatusAnswer {
+  std::string text;
+  int status = 0;  // to exit with
+};
+
+// Shows one answer after the other until SIGINT or SIGTERM, which also stop `io`. Returns the last one's status.
+int watch_status(boost::asio::io_context& io, const std::function<Result<StatusAnswer>()>& ask, bool json,
+                 int no_answer);
 
 // Shows how far long work is, on standard error. A terminal gets one line that changes, and a log gets a line every 5 s.
 class ProgressLine {

@@ -16,7 +16,8 @@ import pytest
 
 from certificates import Certificates
 from differential import Bare
-from harness import HOLDFAST, REDIS, SLOW, Group, free_port, poll
+from harness import BIN, HOLDFAST, REDIS, SLOW, Group, Workspace, free_port, poll
+from releases import PREVIOUS, needs_previous
 
 pytestmark = pytest.mark.ours
 
@@ -36,13 +37,13 @@ def test_a_group_before_during_and_after_a_failover(space):
     port = group.sentinels[0].port
     code, text = status(space, port)
     assert code == 0 and "\x1b" not in text
-    assert re.match(rf"myprimary: writable for .*, at 127.0.0.1:{group.primary.port}\n", text)
+    assert re.match(rf"myprimary is \w+\.\n127.0.0.1:{group.primary.port} is the primary and accepts writes", text)
     for node in group.nodes[1:]:
         # Hellos, acknowledgements and INFO are all periodic, so every INFO may show the last hellos as unacknowledged.
-        row = rf"^127.0.0.1:{node.port} +replica +up +\d{{1,3}} B "
+        row = rf"^127.0.0.1:{node.port} +replica +up +- +\d{{1,3}} B "
         poll(lambda: re.search(row, status(space, port)[1], re.M), 10, f"{node.name} is less than 1 KB behind")
-    assert "3 of 3 sentinels are up; a failover needs 2: 1 can be lost." in text
-    assert " would take over." in text and "No failovers so far." in text
+    assert "3 of 3 sentinels are up, and a failover needs 2, so 1 can be lost." in text and " would take over." in text
+    assert status(space, port, "--history") == (0, "No failovers so far.\n")
 
     for sentinel in group.sentinels[1:]:
         sentinel.pause()
@@ -50,7 +51,7 @@ def test_a_group_before_during_and_after_a_failover(space):
 
     def stuck():
         code, text = status(space, port)
-        return (code, text.split(" ")[1:3]) == (1, ["NOT", "WRITABLE"]) and "a failover needs 2: no failover is possible" in text
+        return code == 1 and text.startswith("myprimary is down.") and "1 of 3 sentinels are up, and a failover needs 2." in text
 
     poll(stuck, 20, "nobody can write, and nothing will change that")
     for sentinel in group.sentinels[1:]:
@@ -60,8 +61,7 @@ def test_a_group_before_during_and_after_a_failover(space):
 
         def over():
             code, text = status(space, sentinel.port)
-            moved = f"  127.0.0.1:{group.primary.port} -> 127.0.0.1:"
-            return code == 0 and text.startswith("myprimary: writable") and moved in text
+            return code == 0 and text.startswith("myprimary is degraded.") and f" replaced 127.0.0.1:{group.primary.port}" in text
 
         poll(over, 10, "it is over")
 
@@ -72,6 +72,37 @@ def test_a_group_before_during_and_after_a_failover(space):
     poll(told_by_its_leader, 20, "the leader's failover has ended, with the replicas moved, and is in its history")
     assert json.loads(status(space, port, "--json")[1])["masters"][0]["service"]["state"] == "writable"
     assert json.loads(status(space, port, "--json", "--history")[1])["failovers"][0]["trigger"] == "crash"
+    command = [BIN / "holdfast", "status", "--history", "--config", "/dev/null", "--host", f"127.0.0.1:{port}"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=10 * SLOW)
+    assert done.returncode == 1 and f"  myprimary  127.0.0.1:{group.primary.port} -> 127.0.0.1:" in done.stdout, done
+
+
+def without_times(value: object) -> object:
+    """Returns a document without the values that change from one request to the next."""
+    if isinstance(value, dict):
+        return {key: None if re.search("_ms$|offset|condition", key) else without_times(each) for key, each in value.items()}
+    return [without_times(each) for each in value] if isinstance(value, list) else value
+
+
+@needs_previous
+def test_the_json_and_the_exit_statuses_are_those_of_the_previous_release(space: Workspace) -> None:
+    node = space.node("node", 'save ""\n')
+    sentinel = space.sentinel("sentinel", f"sentinel monitor shop 127.0.0.1 {node.port} 1\n")
+
+    def result(program: object, options: list[str]) -> tuple[int, object]:
+        command = [str(program), "--status", str(sentinel.port), *options]
+        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=10 * SLOW)
+        return done.returncode, without_times(json.loads(done.stdout or "null")) if "--json" in options else None
+
+    def compare(expected: int) -> None:
+        poll(lambda: status(space, sentinel.port)[0] == expected, 20, f"the exit status is {expected}")
+        for parts in itertools.product([[], ["--json"]], [[], ["--history"]], [[], ["--group", "shop"], ["--group", "none"]]):
+            options = list(itertools.chain(*parts))
+            poll(lambda: result(space.binary("sentinel"), options) == result(PREVIOUS / "holdfast-sentinel", options), 20, f"{options} agree")
+
+    compare(0)
+    assert sentinel.cli("SENTINEL", "MONITOR", "lost", "127.0.0.1", free_port(), 2).strip() == "OK"
+    compare(1)
 
 
 @pytest.mark.parametrize("conf, reason, remedy", [
@@ -99,11 +130,11 @@ def test_it_says_why_nodes_refuse_the_sentinel(space, nodes):
     encrypted = space.node("encrypted", 'save ""\n', kind=nodes)
     space.certificates = None
     groups = {
-        "wrong": (node, "sentinel auth-pass wrong nonsense\n", "wrong user or password"),
-        "none": (node, "", "it requires a password"),
-        "limited": (node, "sentinel auth-user limited watcher\nsentinel auth-pass limited eye\n", "NOPERM .* 'ping' .*"),
-        "plain": (encrypted, "", ".* (require|speak) TLS.*|Protocol error.*"),
-        "deaf": (node, "sentinel auth-user deaf deaf\nsentinel auth-pass deaf eye\n", "NOPERM .* channel.*"),
+        "wrong": (node, "sentinel auth-pass wrong nonsense\n", "wrong password .*rejects this sentinel's password"),
+        "none": (node, "", "wrong password .*rejects this sentinel's password"),
+        "limited": (node, "sentinel auth-user limited watcher\nsentinel auth-pass limited eye\n", "no permission .*NOPERM [^\n]* 'ping' "),
+        "plain": (encrypted, "", "TLS error .* (require|speak) TLS|wrong program .*does not speak the Redis protocol"),
+        "deaf": (node, "sentinel auth-user deaf deaf\nsentinel auth-pass deaf eye\n", "no permission .*NOPERM [^\n]* channel"),
     }
     conf = "".join(f"sentinel monitor {name} 127.0.0.1 {server.port} 1\nsentinel down-after-milliseconds {name} 500\n{more}"
                    for name, (server, more, _) in groups.items())
@@ -115,18 +146,16 @@ def test_it_says_why_nodes_refuse_the_sentinel(space, nodes):
 
     def says(sentinel, name, words):
         code, text = status(space, sentinel.port, "--group", name)
-        first = r"\(no access: " if name != "deaf" else ""
-        told = re.search(rf"{first}(.|\n)* no access (.|\n)*^No access to 127.0.0.1:\d+: {words}$", text, re.M)
-        return told and code == (1 if first else 0)
+        return re.search(rf" primary +({words})", text, re.S) and code == (0 if name == "deaf" else 1)
 
     for name, (_, _, words) in groups.items():
         poll(lambda: says(ours, name, words), 10, f"the cause of {name}")
-    poll(lambda: says(theirs, "strange", "TLS: .*certificate.*"), 10, "the cause of a refused certificate")
-    poll(lambda: says(theirs, "open", "TLS: .*|no response to the TLS handshake.*"), 10, "the cause of a plain port")
+    poll(lambda: says(theirs, "strange", "TLS error .*: TLS: [^\n]*certificate"), 10, "the cause of a refused certificate")
+    poll(lambda: says(theirs, "open", "TLS error .*: (TLS: |no response to the TLS handshake)"), 10, "the cause of a plain port")
     if nodes == REDIS:
         theirs.wait_log("no response to the TLS handshake: the port may not use TLS")
     assert ours.cli("SENTINEL", "SET", "wrong", "auth-pass", "right").strip() == "OK"
-    poll(lambda: "No access" not in status(space, ours.port, "--group", "wrong")[1], 10, "the right password is enough")
+    poll(lambda: re.search(" primary +up ", status(space, ours.port, "--group", "wrong")[1]), 10, "the right password is enough")
 
 
 @pytest.mark.parametrize("nodes", [HOLDFAST, REDIS])
@@ -144,6 +173,7 @@ def test_what_else_may_be_asked_by_mistake(space):
     locked = space.sentinel("locked", f"requirepass sesame\ntls-port {encrypted}\n{certificates.conf()}", http=True, wait=False)
     locked.password = "sesame"
     locked.wait_ready()
+    unlocked = space.sentinel("unlocked")
     nobody = free_port()
     for options, reason in {
         (nobody,): f"Nothing is listening on 127.0.0.1:{nobody}: is the sentinel running, and is this its port?",
@@ -151,12 +181,14 @@ def test_what_else_may_be_asked_by_mistake(space):
         (locked.http_port,): f"127.0.0.1:{locked.http_port} does not speak Redis's protocol: is it another port, such as http-port?",
         (locked.port,): f"127.0.0.1:{locked.port} requires a password: set REDISCLI_AUTH, or use --pass (and --user)",
         (locked.port, "--pass", "wrong"): f"127.0.0.1:{locked.port} does not accept this user and password",
+        (unlocked.port, "--user", "viewer", "--pass", "wrong"): f"127.0.0.1:{unlocked.port} does not accept this user and password",
         (locked.port, "--pass", "sesame", "--group", "x"): f"127.0.0.1:{locked.port} monitors no group with this name",
         ("--wach",): "--status has no option '--wach' (--status --help)",
     }.items():
         assert status(space, *options) == (2, reason + "\n")
     nothing = (0, "This sentinel monitors no groups yet. Add one with SENTINEL MONITOR.\n")
     assert status(space, locked.port, REDISCLI_AUTH="sesame") == nothing
+    assert status(space, unlocked.port, REDISCLI_AUTH="sesame") == nothing
     with locked.client() as client:
         client.execute_command("ACL", "SETUSER", "viewer", "on", ">eye", "+sentinel|api")
     assert status(space, locked.port, "--user", "viewer", "--pass", "eye") == nothing
@@ -189,13 +221,13 @@ def test_a_hundred_groups_live_on_a_terminal_of_80_columns(space):
         pictures = drawn.split("\x1b[H")[1:-1]
         return pictures and re.search(pattern, re.sub(r"\x1b\[[\d;]*m", "", pictures[-1])) and pictures[-1].split("\r\n")
 
-    lines = poll(lambda: picture("100 groups: 100 writable"), 15, "all are there")
+    lines = poll(lambda: picture("100 groups: 100 degraded"), 15, "all are there")
     assert len(lines) <= 24
     plain = [re.sub(r"\x1b\[[\d;?]*[a-zA-Z]", "", line) for line in lines]
     assert max(map(len, plain)) <= 80 and plain[3].startswith("a-name-that-is-longer...")
     for node in nodes:
         node.kill()
-    poll(lambda: picture("100 groups: 100 NOT WRITABLE"), 15, "the change is shown")
+    poll(lambda: picture("100 groups: 100 down"), 15, "the change is shown")
     watch.signal(signal.SIGINT)
     assert watch.wait_exit() == 1
     poll(lambda: picture("") is not None and drawn.endswith("\x1b[?7h\x1b[?25h\r\n"), 15, "the terminal is as it was")

@@ -192,7 +192,7 @@ def test_the_status_explains_a_failover_that_waits_for_a_disk(space: Workspace, 
     disks.hang(hung)
     cause = "is not responding" if noticed else "(is not responding|is connected but silent, so its disk may hang)"
     command = f"SENTINEL FAILOVER {group.name} TO 127.0.0.1 {healthy.port} ACCEPT-LOSS"
-    advice = re.compile(rf":{hung.port} {cause}\. The group recovers by itself when the missing nodes .* are back .*: {command}")
+    advice = re.compile(rf":{hung.port} {cause}\.\nThe group recovers by itself when the missing nodes .* are back .*: {command}", re.S)
     for sentinel in group.sentinels:
         argv = [space.binary("sentinel"), "--status", f"127.0.0.1:{sentinel.port}"]
         poll(lambda a=argv: advice.search(subprocess.run(a, capture_output=True, text=True, check=False).stdout),

@@ -62,7 +62,7 @@ def test_the_first_host_that_is_up_after_a_power_cut_does_not_decide(space):
     assert int(waiting["data-wait-bytes"]) > KEYS and int(waiting["data-wait-left"]) > 60000
     status = space.run("status", [space.binary("sentinel"), "--status", f"127.0.0.1:{group.sentinels[0].port}"])
     assert status.wait_exit() == 1
-    assert f"Waiting for 127.0.0.1:{primary.port}, which has newer data" in status.log()
+    assert f"when 127.0.0.1:{primary.port} is back with the newest data" in status.log()
     assert f"SENTINEL FAILOVER {group.name}" in status.log()
     group.primary = start_again(group, primary)
     start_again(group, other)

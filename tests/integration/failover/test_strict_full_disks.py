@@ -1,6 +1,7 @@
 """A strict-mode group whose disks are all full keeps serving reads, and recovers when space is freed."""
 
 import contextlib
+import re
 import shutil
 import subprocess
 
@@ -74,7 +75,7 @@ def test_a_replica_with_a_new_volume_takes_over(space: Workspace) -> None:
         replica.start(wait=False)
         poll(lambda: client("SET other v") == "OK", 60, "the group accepts writes", 0.1)
         assert client("GET k") == "v"
-        poll(lambda: status().count(" disk error ") == 2, 60, "the status names the full disks", 0.2)
+        poll(lambda: len(re.findall(r"  disk (?:full|error)  ", status())) == 2, 60, "the status names the full disks", 0.2)
 
 
 @pytest.mark.parametrize("files", ["*", long("*.state*")], ids=["all-files", "state-file"])

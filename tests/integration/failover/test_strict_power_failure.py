@@ -66,7 +66,7 @@ def test_the_status_names_the_node_with_the_newest_data(space: Workspace, regene
 def test_replicas_of_an_unknown_primary_do_not_look_up_to_date(space: Workspace) -> None:
     present = [member.start() for member in EverysecGroup(space).members[:2]]
     row = poll(lambda: re.search(rf"^127.0.0.1:{present[0].node.port} .*", status_of(present[0]), re.M), 20, "the node is listed", 0.2)
-    assert re.split(r"\s{2,}", row.group())[3] == "-"
+    assert re.split(r"\s{2,}", row.group())[4] == "-"
 
 
 def test_an_empty_member_gives_no_backup_until_it_has_joined(space: Workspace) -> None:

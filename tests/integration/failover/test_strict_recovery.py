@@ -124,7 +124,7 @@ def test_a_majority_recovers_after_the_timeout_and_later_data_is_kept(space: Wor
         group.boot(others)
         waiting = "The group recovers by itself when the other voters are back, or in "
         status = poll(lambda: waiting in (text := group.status(others[0])) and text, 30, "the status says what will happen", 0.2)
-        assert "NOT WRITABLE" in status and "0.0.0.0" not in status and "ACCEPT-LOSS" in status
+        assert status.startswith("g is down.") and "0.0.0.0" not in status and "ACCEPT-LOSS" in status
         for machine in others:
             assert group.sentinel_call(machine.sentinel, "SET", "g", "newest-data-timeout", 1000) == "OK"
         writer.wait_write(time.time())

@@ -67,7 +67,7 @@ def test_a_difference_is_shown_everywhere_and_fails_no_health_check(space: Works
     space.node("replica", NODE + f"replicaof 127.0.0.1 {primary.port}\ndatabases 4\nmaxmemory 1g\n", kind=replica_kind)
     sentinel = watch(space, primary)
     wait_differences(sentinel, names)
-    wait_shown(sentinel, "differs from the primary in maxmemory.*CONFIG SET", r'holdfast_config_differs\{.*setting="maxmemory"\} 1')
+    wait_shown(sentinel, r"differs from the primary in maxmemory.*\s*.*CONFIG SET", r'holdfast_config_differs\{.*setting="maxmemory"\} 1')
     differences = poll(lambda: api(sentinel)["replicas"][0].get("differences"), 20, "the API has the differences")
     assert differences[0] == {"setting": "maxmemory", "value": "1000000000", "primary_value": "0"}
     poll(lambda: status(sentinel).returncode == 0 and fetch(sentinel.http_port, "/readyz")[0] == 200, 20, "the group is healthy")
@@ -83,11 +83,11 @@ def test_a_busy_primary_is_shown_with_its_command_and_client(space: Workspace) -
             shown = poll(lambda: (now := fields(sentinel)).get("busy-time") and now, 20, "SENTINEL MASTER has the fields")
             assert shown["busy-command"] == "EVAL" and "busy" not in shown["flags"]
             assert poll(lambda: api(sentinel)["node"].get("busy"), 20, "the API has the fields")["command"] == "EVAL"
-            poll(lambda: "No access" not in status(sentinel).stdout, 20, "-BUSY is not taken for a denied login")
+            poll(lambda: re.search(r"primary +busy", status(sentinel).stdout), 20, "-BUSY is not taken for a denied login")
             assert "private-key" not in json.dumps(api(sentinel)) + sentinel.log()
     finally:
         primary.kill()
-    poll(lambda: re.search(r"primary +down", text := status(sentinel).stdout) and "busy" not in text, 20, "it is shown as down")
+    poll(lambda: re.search(r"primary +(refused|no reply)", text := status(sentinel).stdout) and "busy" not in text, 20, "it is shown as down")
 
 
 def test_a_sick_primary_is_shown_with_its_cause_and_why_it_stays(space: Workspace) -> None:

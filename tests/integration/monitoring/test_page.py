@@ -148,8 +148,8 @@ def test_the_page_says_when_somebody_takes_over_and_what_it_does_not_know(space)
         poll(lambda: re.fullmatch(r"A replica takes over in \d+(\.\d)? s\.", text_of(page, ".now .next")), 10, "the page says when")
         status = subprocess.run([BIN / "holdfast-sentinel", "--status", f"127.0.0.1:{sentinel.port}"], capture_output=True, text=True,
                                 check=False)
-        assert status.returncode == 1 and re.search(r"NOT WRITABLE for .*; a replica takes over in \d+", status.stdout), status
-        assert re.search(rf"127.0.0.1:{group.primary.port} +primary +no reply", status.stdout), status.stdout
+        assert status.returncode == 1 and re.search(r"no writable primary for .*\nA replica takes over in \d+", status.stdout), status
+        assert re.search(rf"127.0.0.1:{group.primary.port} +primary +refused", status.stdout), status.stdout
         metrics = fetch(sentinel.http_port, "/metrics")[1]
         assert 'holdfast_group_writable{master_name="myprimary"} 0' in metrics
 

@@ -125,6 +125,7 @@ TEST(CliProbe, AnOlderSentinelMustBeUpgraded) {
                                      std::vector{error_reply("ERR no such path: /api/v1/status")});
   EXPECT_EQ(explain(probe, "").cause, "The sentinel of db2 runs Holdfast 0.5.0 or earlier.");
   EXPECT_EQ(explain(probe, "").next_step, "Upgrade every process of the group to 0.6.0 first.");
+  EXPECT_TRUE(status_failure(probe).ends_with("upgrade it to 0.6.0 first"));
 }
 
 TEST(CliProbe, PrefersASentinelThatReachesAMajority) {

@@ -104,6 +104,7 @@ TEST(CliRequest, RejectsMistakenArguments) {
            {"backup restore --before-flush --keys a --output-aof b", "writes all keys"},
            {"status db1", "does not take the argument 'db1'"},
            {"status --json=1", "takes no value"},
+           {"status --history --wait", "either --history or --wait"},
            {"status --timeout 5", "only to --wait"},
            {"switchover db1 db2", "'db2'"}}) {
     EXPECT_THAT(usage_error(line), HasSubstr(message)) << line;
