@@ -27,8 +27,6 @@ holdfast_library(sentinel/metrics DEPENDS common/base common/time common/metrics
 # view/ computes the one view of a group that the command, the page and the API show.
 holdfast_library(sentinel/view DEPENDS common/http common/page common/quorum sentinel/model sentinel/metrics)
 holdfast_library(sentinel/page DEPENDS common/base common/http common/page sentinel/model sentinel/metrics sentinel/view)
-# What people read on a terminal; cli/io asks a running sentinel for it.
-holdfast_library(sentinel/status DEPENDS common/base common/page sentinel/metrics sentinel/view sentinel/page)
 holdfast_library(sentinel/commands DEPENDS common/base common/time common/command common/hello common/server
                  common/handlers sentinel/model sentinel/core sentinel/options)
 holdfast_library(sentinel/io ASIO DEPENDS common/base common/time common/fs common/log common/access common/config
@@ -60,9 +58,9 @@ add_custom_command(OUTPUT ${cli_samples}
                    DEPENDS cli/embed.cmake ${recommended}/node.conf ${recommended}/sentinel.conf ${recommended}/proxy.conf
                            ${recommended}/archive.conf)
 holdfast_library(sentinel/cli GENERATED ${cli_samples} DEPENDS common/base common/time common/fs common/resp common/access common/config
-                 common/page common/archive sentinel/metrics sentinel/status LIBRARIES OpenSSL::Crypto)
+                 common/page common/archive sentinel/metrics sentinel/view sentinel/page LIBRARIES OpenSSL::Crypto)
 holdfast_library(sentinel/cli/io ASIO DEPENDS common/base common/time common/fs common/log common/config common/net
-                 common/process common/tls common/resp common/page common/archive common/archive/io sentinel/status
+                 common/process common/tls common/resp common/page common/archive common/archive/io sentinel/metrics
                  sentinel/cli)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)

@@ -7,7 +7,7 @@
 #include <cctype>
 
 #include "sentinel/cli/rclone_config.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

@@ -4,7 +4,7 @@
 
 #include "common/page/words.h"
 #include "common/time/clock.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

@@ -7,7 +7,7 @@
 #include "common/base/ip_address.h"
 #include "common/base/text.h"
 #include "sentinel/cli/recommended.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

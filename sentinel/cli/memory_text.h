@@ -4,8 +4,8 @@
 #include <cstddef>
 #include <string>
 
+#include "sentinel/cli/terminal_text.h"
 #include "sentinel/metrics/failover_json.h"
-#include "sentinel/status/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

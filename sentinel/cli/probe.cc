@@ -9,7 +9,7 @@
 #include "common/base/text.h"
 #include "common/page/words.h"
 #include "sentinel/cli/recommended.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

@@ -10,7 +10,7 @@
 #include "common/base/text.h"
 #include "common/config/registry.h"
 #include "common/fs/shell_path.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

@@ -8,7 +8,7 @@
 #include "common/base/text.h"
 #include "common/fs/spare_room.h"
 #include "common/page/words.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

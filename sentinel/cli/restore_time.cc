@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "common/base/text.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

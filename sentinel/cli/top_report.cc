@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

@@ -9,7 +9,7 @@
 #include "common/fs/file_system.h"
 #include "sentinel/cli/io/children.h"
 #include "sentinel/cli/rclone_config.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

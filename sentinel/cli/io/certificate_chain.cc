@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "common/tls/context.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

@@ -18,7 +18,7 @@
 #include "sentinel/cli/io/host.h"
 #include "sentinel/cli/io/terminal.h"
 #include "sentinel/cli/recommended.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

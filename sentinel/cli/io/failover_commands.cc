@@ -7,7 +7,7 @@
 #include "sentinel/cli/io/commands.h"
 #include "sentinel/cli/io/group_client.h"
 #include "sentinel/cli/io/terminal.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

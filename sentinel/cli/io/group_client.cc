@@ -12,7 +12,7 @@
 #include "common/net/resp_link.h"
 #include "common/net/socket.h"
 #include "sentinel/cli/io/host.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

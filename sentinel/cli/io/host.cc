@@ -23,7 +23,7 @@
 #include "common/net/owned_descriptor.h"
 #include "common/net/resolver.h"
 #include "sentinel/cli/io/children.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

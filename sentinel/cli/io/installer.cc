@@ -15,7 +15,7 @@
 #include "common/fs/file_system.h"
 #include "sentinel/cli/io/host.h"
 #include "sentinel/cli/recommended.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

@@ -13,7 +13,7 @@
 #include "sentinel/cli/io/host.h"
 #include "sentinel/cli/io/interruption.h"
 #include "sentinel/cli/rclone_config.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

@@ -16,8 +16,8 @@
 #include "sentinel/cli/io/restore_files.h"
 #include "sentinel/cli/restore_moment.h"
 #include "sentinel/cli/restore_time.h"
+#include "sentinel/cli/terminal_text.h"
 #include "sentinel/cli/ttl_renewal.h"
-#include "sentinel/status/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

@@ -12,7 +12,7 @@
 
 #include "common/fs/file_system.h"
 #include "common/net/owned_descriptor.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

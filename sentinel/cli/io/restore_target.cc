@@ -10,7 +10,7 @@
 #include "sentinel/cli/io/interruption.h"
 #include "sentinel/cli/io/opened_archive.h"
 #include "sentinel/cli/restore_plan.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

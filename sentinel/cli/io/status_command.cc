@@ -9,9 +9,9 @@
 #include "sentinel/cli/io/group_client.h"
 #include "sentinel/cli/io/program.h"
 #include "sentinel/cli/io/terminal.h"
-#include "sentinel/status/status_request.h"
-#include "sentinel/status/terminal_text.h"
-#include "sentinel/status/view_text.h"
+#include "sentinel/cli/status_request.h"
+#include "sentinel/cli/terminal_text.h"
+#include "sentinel/cli/view_text.h"
 
 namespace holdfast::sentinel::cli {
 

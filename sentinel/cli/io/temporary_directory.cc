@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "common/fs/file_system.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

@@ -10,8 +10,8 @@
 
 #include "common/base/result.h"
 #include "common/time/clock.h"
+#include "sentinel/cli/terminal_text.h"
 #include "sentinel/metrics/failover_json.h"
-#include "sentinel/status/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

@@ -11,9 +11,9 @@
 #include "sentinel/cli/io/group_client.h"
 #include "sentinel/cli/io/load_feed.h"
 #include "sentinel/cli/io/terminal.h"
+#include "sentinel/cli/terminal_text.h"
 #include "sentinel/cli/top_report.h"
 #include "sentinel/cli/top_text.h"
-#include "sentinel/status/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 

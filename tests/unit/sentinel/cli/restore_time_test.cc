@@ -7,7 +7,7 @@
 #include <ctime>
 
 #include "sentinel/cli/backup_text.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 namespace holdfast::sentinel::cli {
 namespace {

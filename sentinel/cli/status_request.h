@@ -8,7 +8,7 @@
 #include "common/base/endpoint.h"
 #include "common/base/result.h"
 
-namespace holdfast::sentinel {
+namespace holdfast::sentinel::cli {
 
 struct StatusRequest {
   Endpoint sentinel{"127.0.0.1", 26379};
@@ -28,4 +28,4 @@ extern const std::string_view kStatusUsage;
 // `password`: what REDISCLI_AUTH holds; an option overrides it.
 Result<StatusRequest> parse_status_request(std::span<const std::string> words, std::string_view password);
 
-}  // namespace holdfast::sentinel
+}  // namespace holdfast::sentinel::cli

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-namespace holdfast::sentinel {
+namespace holdfast::sentinel::cli {
 
 struct StatusView {
   int64_t now_unix_ms = 0;
@@ -46,4 +46,4 @@ std::string local_time_text(int64_t unix_ms);
 // Returns the text cut to `width` characters, with "..." at its end if it was longer. 0: not cut.
 std::string shortened(std::string text, size_t width);
 
-}  // namespace holdfast::sentinel
+}  // namespace holdfast::sentinel::cli

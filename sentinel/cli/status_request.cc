@@ -1,13 +1,13 @@
-#include "sentinel/status/status_request.h"
+#include "sentinel/cli/status_request.h"
 
 #include <algorithm>
 #include <iterator>
 #include <utility>
 
 #include "common/base/text.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
-namespace holdfast::sentinel {
+namespace holdfast::sentinel::cli {
 
 const std::string_view kStatusUsage =
     "Usage: holdfast-sentinel --status [host:port] [options]\n\n"
@@ -88,4 +88,4 @@ Result<StatusRequest> parse_status_request(std::span<const std::string> words, s
   return request;
 }
 
-}  // namespace holdfast::sentinel
+}  // namespace holdfast::sentinel::cli

@@ -1,4 +1,4 @@
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/terminal_text.h"
 
 #include <fmt/format.h>
 #include <time.h>
@@ -8,7 +8,7 @@
 
 #include "common/base/text.h"
 
-namespace holdfast::sentinel {
+namespace holdfast::sentinel::cli {
 
 namespace {
 
@@ -128,4 +128,4 @@ std::string shortened(std::string text, size_t width) {
   return text.substr(0, end) + "...";
 }
 
-}  // namespace holdfast::sentinel
+}  // namespace holdfast::sentinel::cli

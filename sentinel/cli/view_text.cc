@@ -1,4 +1,4 @@
-#include "sentinel/status/view_text.h"
+#include "sentinel/cli/view_text.h"
 
 #include <fmt/ranges.h>
 
@@ -8,7 +8,7 @@
 #include "sentinel/page/failover_bars.h"
 #include "sentinel/view/phrases.h"
 
-namespace holdfast::sentinel {
+namespace holdfast::sentinel::cli {
 
 namespace {
 
@@ -203,4 +203,4 @@ std::string history_text(const Json& history, const StatusView& view) {
   return text.empty() ? "No failovers so far.\n" : text;
 }
 
-}  // namespace holdfast::sentinel
+}  // namespace holdfast::sentinel::cli

@@ -1,10 +1,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "sentinel/status/status_request.h"
-#include "sentinel/status/terminal_text.h"
+#include "sentinel/cli/status_request.h"
+#include "sentinel/cli/terminal_text.h"
 
-namespace holdfast::sentinel {
+namespace holdfast::sentinel::cli {
 namespace {
 
 using ::testing::HasSubstr;
@@ -69,4 +69,4 @@ TEST(TerminalText, ColumnsLineUpByCharacters) {
 }
 
 }  // namespace
-}  // namespace holdfast::sentinel
+}  // namespace holdfast::sentinel::cli

@@ -1,4 +1,4 @@
-#include "sentinel/status/view_text.h"
+#include "sentinel/cli/view_text.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,9 +7,10 @@
 #include "sentinel/view/status_api.h"
 #include "tests/unit/sentinel/view/sample_group.h"
 
-namespace holdfast::sentinel::test {
+namespace holdfast::sentinel::cli {
 namespace {
 
+using test::SampleGroup;
 using ::testing::HasSubstr;
 
 Json document_of(const std::vector<SampleGroup>& groups) {
@@ -146,4 +147,4 @@ TEST(ViewText, ManyGroupsHaveALineEachWithTheWorstFirst) {
 }
 
 }  // namespace
-}  // namespace holdfast::sentinel::test
+}  // namespace holdfast::sentinel::cli

@@ -4,10 +4,10 @@
 
 #include <string>
 
+#include "sentinel/cli/terminal_text.h"
 #include "sentinel/metrics/failover_json.h"
-#include "sentinel/status/terminal_text.h"
 
-namespace holdfast::sentinel {
+namespace holdfast::sentinel::cli {
 
 // Shows a single group in full, and several groups as a table, followed by their problems.
 std::string view_text(const Json& status, const StatusView& view);
@@ -16,4 +16,4 @@ std::string problems_text(const Json& group, const StatusView& view);
 // Shows one sentinel's failovers, including those that failed, with their phases and the verdicts on the replicas.
 std::string history_text(const Json& history, const StatusView& view);
 
-}  // namespace holdfast::sentinel
+}  // namespace holdfast::sentinel::cli
