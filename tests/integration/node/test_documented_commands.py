@@ -111,14 +111,14 @@ def keywords(text):
 def uncalled(program, calls):
     """Returns the commands and options in the tables of docs/reference/commands.md that none of the calls has."""
     page = (ROOT / "docs/reference/commands.md").read_text()
-    tables = re.findall(rf"<!-- table: (added|extended) {program} commands -->\n.*\n.*\n((?:\|.*\n)+)", page)
-    assert len(tables) == 2
+    tables = re.findall(rf"<!-- table: (added|borrowed|extended) {program} commands -->\n.*\n.*\n((?:\|.*\n)+)", page)
+    assert len(tables) == (3 if program == "node" else 2)
     missing = []
     for kind, table in tables:
-        for first, second in re.findall(r"^\| `(.*?)` \| (.*) \|$", table, re.M):
+        for first, second in re.findall(r"^\| `(.*?)` \|(.*)$", table, re.M):
             name = re.match(r"(CLIENT|CLUSTER|COMMANDLOG|DATASET|HOTKEYS|PROXY|SCRIPT|SENTINEL|SITE) \S+|\S+", first)[0]
             called = {word for call in calls if f"{call} ".startswith(f"{name} ") for word in call.split()}
-            missing += [f"{name}: {word}" for word in keywords(first if kind == "added" else f"{first} {second}") - called]
+            missing += [f"{name}: {word}" for word in keywords(f"{first} {second}" if kind == "extended" else first) - called]
     return missing
 
 

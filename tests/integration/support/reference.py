@@ -17,7 +17,7 @@ from types import SimpleNamespace
 
 import redis
 
-from harness import REDIS, ROOT, Workspace
+from harness import REDIS, ROOT, Server, Workspace
 from proxies import start_proxy
 
 PAGES = ROOT / "docs/reference"
@@ -140,15 +140,20 @@ def keywords(doc):
 
 def command_tables(program, ours, theirs):
     ours, theirs = command_docs(ours), command_docs(theirs)
-    added, extended = [], []
+    added, extended, borrowed = [], [], []
     for name, doc in sorted(ours.items()):
         title = name.upper().replace("|", " ")
         if name not in theirs:
             if "subcommands" not in doc and not name.endswith("|help"):
-                added.append((code(" ".join([title, *map(syntax, doc.get("arguments", []))])), doc["summary"] + "."))
+                usage = code(" ".join([title, *map(syntax, doc.get("arguments", []))]))
+                if name.startswith(("json.", "bf.")) or doc["group"] == "hash":
+                    borrowed.append((usage,))
+                else:
+                    added.append((usage, doc["summary"] + "."))
         elif more := [word for word in keywords(doc) if word not in keywords(theirs[name])]:
             extended.append((code(title), ", ".join(map(code, more))))
-    return {f"added {program} commands": added, f"extended {program} commands": extended}
+    found = {f"added {program} commands": added, f"extended {program} commands": extended}
+    return found | {f"borrowed {program} commands": borrowed} if borrowed else found
 
 
 def info_fields(theirs):
@@ -182,12 +187,27 @@ def proxy_metrics(space, sentinel):
     families = re.findall(r"^# HELP (holdfast_\w+) (.*)\n# TYPE \1 (\w+)\n(.*)", text, re.M)
     own = [(code(name), kind, ", ".join(code(label) for label in re.findall(r'(\w+)="', sample) if label != "le"), words)
            for name, words, kind, sample in families if name.startswith("holdfast_proxy_")]
-    return sorted(own + metrics("common/metrics"))
+    return sorted(own)
 
 
 def events():
+    """Leaves out the events that the page lists as Redis's under the same level."""
     rows = re.findall(r'\{Event::\w+, "(.+)", k(\w+)\}', (ROOT / "sentinel/model/event.cc").read_text())
-    return [(code(name), level.lower()) for name, level in rows]
+    of_redis = dict(re.findall(r"^\| ([a-z]+) \| (.*) \|$", (PAGES / "events.md").read_text(), re.M))
+    return [(code(name), level.lower()) for name, level in rows if code(name) not in of_redis.get(level.lower(), "")]
+
+
+def holdfast_commands(sentinel: Server) -> list[tuple[str, str]]:
+    """Lists each command of `holdfast` with the options in its help, except those that find the group."""
+    def help_of(*command: str) -> str:
+        return subprocess.check_output([pathlib.Path(sentinel.argv[0]).with_name("holdfast"), *command, "--help"], text=True)
+
+    def options_of(command: str) -> list[str]:
+        return re.findall(r"^  (--\S+)", help_of(*command.split()), re.M)
+
+    common = options_of("doctor")
+    return [(code(command), ", ".join(code(option) for option in options_of(command) if option not in common))
+            for command in re.findall(r"^  ([a-z]+(?: [a-z]+)?) ", help_of(), re.M)]
 
 
 def tables(space):
@@ -199,10 +219,12 @@ def tables(space):
         **command_tables("node", node, theirs.node),
         **command_tables("sentinel", sentinel, theirs.sentinel),
         "info fields": info_fields(theirs),
-        "node metrics": metrics("node/metrics", "common/metrics"),
-        "sentinel metrics": metrics("sentinel/metrics", "common/metrics"),
+        "shared metrics": metrics("common/metrics"),
+        "node metrics": metrics("node/metrics"),
+        "sentinel metrics": metrics("sentinel/metrics"),
         "proxy metrics": proxy_metrics(space, sentinel),
         "events": events(),
+        "holdfast commands": holdfast_commands(sentinel),
     }
 
 
