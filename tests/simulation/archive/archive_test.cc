@@ -12,7 +12,6 @@
 #include <memory>
 #include <set>
 
-#include "common/base/first_error.h"
 #include "node/archive/retention.h"
 #include "tests/simulation/archive/model_archiver.h"
 #include "tests/simulation/kit/seeds.h"
@@ -51,6 +50,7 @@ class ArchiveWorld final : public Simulation {
 
   Second second() const { return unix_ms_ / 1000; }
   void start_archiver() { archiver_ = std::make_unique<ModelArchiver>(*this, group_, disk_); }
+  bool has_exited() const { return disk_.dead() || !archiver_->has_started(); }
 
   void disturb() {
     using Operation = test::FaultyFileSystem::Operation;
@@ -61,7 +61,7 @@ class ArchiveWorld final : public Simulation {
     if (chance(0.01)) idle_ = !idle_;
     if (chance(0.002)) disk_.die_after(random().below(12));
     if (chance(0.002)) disk_.fail_operation(chance(0.5) ? Operation::sync : Operation::append, ENOSPC);
-    if (archiver_ && (disk_.dead() || chance(0.003))) {
+    if (archiver_ && (has_exited() || chance(0.003))) {
       const bool power_cut = chance(0.5);
       note("the archiver dies, power cut: {}", power_cut);
       archiver_.reset();
@@ -88,9 +88,7 @@ class ArchiveWorld final : public Simulation {
     note("uploads {}", file.path);
     store_.put(file.path, disk_.content("spool/" + file.path));
     files_[file.path] = file;
-    // The real uploader does not sync this either, but the model's disk has no journal that would keep the order.
-    (void)first_error(disk_.remove("spool/" + file.path),
-                      [&] { return disk_.sync_directory(directory_of("spool/" + file.path)); });
+    (void)disk_.remove("spool/" + file.path);
   }
 
   archive::Catalog catalog() const {
@@ -178,10 +176,13 @@ class ArchiveWorld final : public Simulation {
 
   void settle() {
     note("the faults end");
-    archiver_.reset();
     disk_.clear_failures();
-    disk_.restart();
-    start_archiver();
+    if (!archiver_ || has_exited()) {
+      archiver_.reset();
+      disk_.restart();
+      start_archiver();
+    }
+    disk_.die_after(UINT64_MAX);
     store_down_ = false;
     group_.restart_nodes();
     for (int step = 0; step < 400; ++step) advance(step < 40);

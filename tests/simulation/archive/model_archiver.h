@@ -18,6 +18,7 @@ class ModelArchiver {
  public:
   ModelArchiver(Simulation& world, const ModelGroup& group, FileSystem& disk);
 
+  bool has_started() const { return opened_; }  // The real archiver exits if it cannot open its spool.
   void step(archive::Second now);
   std::deque<node::SpooledFile>& waiting() { return waiting_; }
 

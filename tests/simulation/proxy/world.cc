@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/text.h"
+#include "tests/simulation/kit/excuses.h"
 
 namespace holdfast::simulation::proxy {
 
@@ -135,16 +136,18 @@ void World::check_disconnect(Client& client) {
   note("client {} is disconnected: {}", number_of(client), name);
   if (client.drain && !reason) return;
   ++outcome.disconnects;
-  if (reason == Disconnect::memory && client.lost_while_streaming) return;
-  if (without_messages.contains(number_of(client)) ||
-      (reason == Disconnect::repeated && client.answered < client.resent[1]))
+  if (reason == Disconnect::memory && client.lost_while_streaming && excuse("link_lost_while_streaming")) return;
+  if (reason == Disconnect::state && without_messages.contains(number_of(client)) && excuse("missed_messages_are_gone"))
+    return;
+  if (reason == Disconnect::repeated && client.answered < client.resent[1] && excuse("request_in_two_failovers"))
     return;
   if (settings.strict && reason == Disconnect::write_lost) return fail("strict mode lost a write");
   const bool unprotected = settings.deferred && crashed_.contains(client.history) && client.core.waits_for_reply();
-  if (unprotected && reason == Disconnect::receipt_gone) return;
+  if (unprotected && reason == Disconnect::receipt_gone && excuse("crash_without_receipts")) return;
   const bool refused =
       reason == Disconnect::unknown_history || reason == Disconnect::write_lost || reason == Disconnect::receipt_gone;
-  if (!settings.rough || !refused) fail("a client was disconnected without need: {}", name);
+  if (settings.rough && refused && excuse("refused_after_data_loss")) return;
+  fail("a client was disconnected without need: {}", name);
 }
 
 void World::read_replies(Client& client) {
@@ -325,11 +328,13 @@ void World::failover() {
 }
 
 void World::restart_primary() {
-  if (settings.strict || !may_switch()) return;
-  const size_t lost = settings.rough ? std::min<size_t>(random().below(3), leader_->stream.size()) : 0;
+  if (!may_switch()) return;
+  const size_t lost =
+      settings.rough && !settings.strict ? std::min<size_t>(random().below(3), leader_->stream.size()) : 0;
   note("the primary restarts without its last {} transactions", lost);
   const bool clean = lost == 0 && !leader_->stuck && chance(0.5);
   clean ? leader_->hand_over() : void(crashed_.insert(leader_->id));
+  if (clean) committed_ = leader_->stream;  // a clean shutdown waits for the replicas
   leader_->restart(leader_->stream.size() - lost);
   leader_->become_primary();
   ++outcome.failovers;
