@@ -1,4 +1,5 @@
 #include "tests/simulation/cluster/invariants.h"
+#include "tests/simulation/kit/excuses.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -82,14 +83,16 @@ void Invariants::serving(unsigned slot, const std::vector<std::string>& who, Ins
     return;
   }
   const Instant since = doubly_served_.try_emplace(slot, now).first->second;
-  if (now - since > grace) fail_(fmt::format("slot {} is served by {}", slot, fmt::join(who, " and ")));
+  if (now - since <= grace && simulation::excuse("claim_in_flight")) return;
+  fail_(fmt::format("slot {} is served by {}", slot, fmt::join(who, " and ")));
 }
 
-void Invariants::writes(size_t shard, size_t host, Instant primary_since, Instant now, Nanos grace) {
+void Invariants::writes(size_t shard, size_t host, Instant primary_since, Instant now, Nanos grace, bool beside_redis) {
   Reign& reign = reigns_.try_emplace(shard, Reign{host, now, now}).first->second;
   if (reign.host != host) {
     const Nanos undone = reign.last_write - std::max(reign.first_write, primary_since);
-    if (undone > grace)
+    // By Redis's rules the higher epoch wins, however old its data is.
+    if (undone > grace && !(beside_redis && simulation::excuse("mixed_cluster_undoes_writes")))
       fail_(fmt::format("{} undoes what {} has written for {} ms", host, reign.host, count_ms(undone)));
     reign = {host, now, now};
   }

@@ -39,7 +39,7 @@ class Invariants {
   // These serve the slot at this moment.
   void serving(unsigned slot, const std::vector<std::string>& who, Instant now, Nanos grace);
   // A node that has been a primary since then takes a write for the shard.
-  void writes(size_t shard, size_t host, Instant primary_since, Instant now, Nanos grace);
+  void writes(size_t shard, size_t host, Instant primary_since, Instant now, Nanos grace, bool beside_redis);
 
  private:
   struct Reign {

@@ -233,6 +233,20 @@ TEST(ClusterSimulation, ASlotThatMovesThroughAPartitionedPrimaryKeepsItsKeys) {
   }
 }
 
+TEST(ClusterSimulation, AForcedFailoverOverlapsOnlyUntilTheLeaseEnds) {
+  run_seeds({1, 3}, [](uint64_t seed, bool traced) { return World(seed, Shape{}, traced).run_forced_failover(); });
+  EXPECT_TRUE(simulation::excuse_counts().contains("forced_failover"));
+}
+
+TEST(ClusterSimulation, NoSlotHasTwoServersWhileAnotherMoves) {
+  run_seeds({1, 3}, [](uint64_t seed, bool traced) { return World(seed, Shape{}, traced).run_failover_amid_moves(); });
+}
+
+TEST(ClusterSimulation, ASuccessorThatMissedAMoveGivesUpTheSlot) {
+  run_seeds({1, 5},
+            [](uint64_t seed, bool traced) { return World(seed, Shape{}, traced).run_move_from_replaced_source(); });
+}
+
 // A simulator that finds nothing proves nothing: each planted fault must be found, and for what it is.
 constexpr uint64_t kSeedsToFind = 2000;
 
@@ -249,6 +263,8 @@ const Mistake kMistakes[] = {
     {"AnswersBeforeItSaves", answers_before_save, &World::run, {"before that was saved", "before that is saved"}},
     {"MajorityOneShort", needs_one_vote_less, &World::run, {"was won with"}},
     {"ServesInAMinority", serves_in_minority, &World::run, {"is served by"}},
+    {"ServesAfterAForcedFailover", serves_in_minority, &World::run_forced_failover, {"is served by"}, Shape{}},
+    {"ServesInAMinorityAmidMoves", serves_in_minority, &World::run_failover_amid_moves, {"is served by"}, Shape{}},
     {"IgnoresNewerClaims", ignores_newer_claims, &World::run, {"no agreement", "is served by", "undoes what"}},
     {"IgnoresReports", ignores_reports, &World::run_deaths, {"nobody has taken over"}},
     {"KeepsEqualEpochs", keeps_equal_epochs, &World::run_formed, {"an epoch of its own"}, Shape{}},

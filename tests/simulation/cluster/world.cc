@@ -145,42 +145,77 @@ void World::write() {
   for (size_t shard = 0; shard < shape_.shards; ++shard) {
     Member* member = serving(watched_[shard]);
     if (member == nullptr) continue;
-    // Among nodes by Redis's rules the higher epoch wins, however old its data is.
-    if (shape_.ours == 1) {
-      invariants_.writes(shard, member->host, member->primary_since, now(), 2 * shape_.node_timeout);
-    }
+    invariants_.writes(shard, member->host, member->primary_since, now(), 2 * shape_.node_timeout, shape_.ours < 1);
     member->replication.write(++last_write_);
     acknowledged_[shard].push_back(last_write_);
   }
 }
 
+// FORCE does not wait for the primary's lease, so a primary that hears nothing of it serves until the lease ends.
+bool World::is_replaced_by_force(const Member& primary) const {
+  constexpr Seconds kManualFailoverTimeout{5};
+  return std::ranges::any_of(forced_failovers_, [&](const auto& entry) {
+    const auto& [host, ordered] = entry;
+    const Member& successor = *members_[host];
+    return successor.is_primary() && successor.followed == primary.host &&
+           successor.primary_since <= ordered + kManualFailoverTimeout &&
+           now() <= successor.primary_since + shape_.node_timeout + kClientPeriod;
+  });
+}
+
+// Call when a move ends. Replication is asynchronous, so a replica of the source may never have learned that it began.
+void World::note_uninformed_replicas(unsigned slot, const Member& source) {
+  for (const auto& member : members_) {
+    if (!member->is_ours() || member->followed != source.host) continue;
+    if (static_cast<const OurMember&>(*member).core().table().migrating_to(slot) == nullptr) {
+      missed_moves_[{slot, member->host}] = now();
+    }
+  }
+}
+
+// Such a replica serves the slot after its promotion, until it has heard of the target and been outbid.
+bool World::has_missed_move(const Member& primary, unsigned slot) const {
+  const auto missed = missed_moves_.find({slot, primary.host});
+  return missed != missed_moves_.end() &&
+         now() <= std::max(missed->second, primary.primary_since) + 2 * shape_.node_timeout;
+}
+
 void World::check_serving() {
   for (const unsigned slot : watched_) {
-    if (forced_slots_.contains(slot)) continue;
-    std::vector<std::string> who;
+    std::vector<const Member*> servers;
     for (const auto& member : members_) {
-      if (!member->is_ours() || !member->serves(slot)) continue;
+      if (!member->serves(slot)) continue;
       // Slots move without keys here, and for a key that it lacks the source sends clients to the target.
-      const bool sends_on = static_cast<const OurMember&>(*member).core().table().migrating_to(slot) != nullptr;
-      if (!sends_on) who.push_back(std::to_string(member->host));
+      const bool sends_on =
+          member->is_ours() && static_cast<const OurMember&>(*member).core().table().migrating_to(slot) != nullptr;
+      if (!sends_on) servers.push_back(member.get());
     }
-    if (now() >= forced_until_) invariants_.serving(slot, who, now(), 3 * slowest_ + Millis(10));
+    const auto is_excused = [&](const Member* server) {
+      return (!server->is_ours() && excuse("redis_also_serves_slot")) ||
+             (forced_slots_.contains(slot) && excuse("slot_moved_without_source")) ||
+             (is_replaced_by_force(*server) && excuse("forced_failover")) ||
+             (has_missed_move(*server, slot) && excuse("successor_missed_move"));
+    };
+    std::vector<std::string> who;
+    for (const Member* server : servers) {
+      if (servers.size() > 1 && !is_excused(server)) who.push_back(std::to_string(server->host));
+    }
+    invariants_.serving(slot, who, now(), 3 * slowest_ + Millis(10));
   }
 }
 
 // Who loses a slot deletes its keys. Those of a replaced primary are with its successor, as far as they were replicated.
 void World::check_imports() {
   std::erase_if(imports_, [&](const auto& entry) {
-    const auto& [slot, import] = entry;
-    const Member& target = *import.target;
-    if (!target.is_alive(import.incarnation)) return true;
+    const unsigned slot = entry.first;
+    const Member& target = *entry.second;
     const bool replaced = std::ranges::any_of(members_, [&](const auto& member) {
       return member->is_primary() && member->followed == target.host && member->primary_since >= target.primary_since;
     });
     if (!replaced && target.owner(slot) != target.id) {
       fail("{} has lost slot {}, which it had imported, to {}", target.host, slot, target.owner(slot).view());
     }
-    return replaced;
+    return replaced && excuse("importer_is_replaced");
   });
 }
 
@@ -323,7 +358,8 @@ Outcome World::run_emptied() {
   const size_t shard = random().below(shape_.shards);
   Member& old = *members_[shard];
   // A replica that follows Redis's rules copies an empty primary of the same kind.
-  if (!old.is_ours() && !std::ranges::all_of(shard_of(old) | std::views::drop(1), &Member::is_ours)) {
+  if (!old.is_ours() && !std::ranges::all_of(shard_of(old) | std::views::drop(1), &Member::is_ours) &&
+      excuse("redis_copies_empty_primary")) {
     return finish(outcome_);
   }
   const uint64_t kept = old.data.last->number;

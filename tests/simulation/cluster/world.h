@@ -11,8 +11,11 @@
 
 #include "tests/simulation/cluster/our_member.h"
 #include "tests/simulation/cluster/reference_member.h"
+#include "tests/simulation/kit/excuses.h"
 
 namespace holdfast::cluster_simulation {
+
+using simulation::excuse;
 
 struct Shape {
   size_t shards = 3, replicas = 1;  // of each
@@ -56,6 +59,13 @@ class World final : public Simulation {
   // The primaries of a half-moved slot's source and target change, among nodes of ours: the slot must stay open.
   Outcome run_interrupted_move();
 
+  // A replica takes over by force from an isolated primary, which must stop serving when its lease ends.
+  Outcome run_forced_failover();
+  // An isolated primary is replaced while two other shards keep moving a slot between them.
+  Outcome run_failover_amid_moves();
+  // A replica that does not know of a move replaces the source, and then misses the target's claim.
+  Outcome run_move_from_replaced_source();
+
   // A primary dies while a replica of another shard begins to copy its data.
   Outcome run_resettled();
 
@@ -80,6 +90,9 @@ class World final : public Simulation {
   void tick();
   void replicate(Member& member);
   void check_serving();
+  bool is_replaced_by_force(const Member& primary) const;
+  void note_uninformed_replicas(unsigned slot, const Member& source);
+  bool has_missed_move(const Member& primary, unsigned slot) const;
   void check_imports();
   void write();
 
@@ -109,6 +122,8 @@ class World final : public Simulation {
 
   void cause_election(size_t shard, Cause cause);
   Member& add_empty_shard();
+  void open_move(uint16_t slot, Member& source, Member& target);
+  void end_move(uint16_t slot, const Member& source, Member& target);
   void change_primary(const std::vector<Member*>& shard);
 
   std::vector<Member*> current_primaries();        // by shard; requires that all are served
@@ -137,16 +152,12 @@ class World final : public Simulation {
   std::vector<unsigned> watched_;  // slots, of which the first ones are one a shard
   std::vector<unsigned> moved_;
   std::set<unsigned> given_to_reference_;
-  // A slot that a node of ours has been given, with its keys.
-  struct Import {
-    const Member* target;
-    uint64_t incarnation;
-  };
-  std::map<unsigned, Import> imports_;
+  std::map<unsigned, const Member*> imports_;  // the node of ours that has been given each slot, with its keys
   std::set<unsigned> forced_slots_;  // given away behind the back of their source, which may go on serving them
   std::set<unsigned> broken_off_;    // moves
   std::set<unsigned> moving_;        // now
-  Instant forced_until_;             // an operator has made a second primary
+  std::map<size_t, Instant> forced_failovers_;                   // when each host last accepted CLUSTER FAILOVER FORCE
+  std::map<std::pair<unsigned, size_t>, Instant> missed_moves_;  // slot and host -> when the move ended
   Micros slowest_{500};
   bool writes_ = false;
   std::vector<std::vector<uint64_t>> acknowledged_;  // by shard

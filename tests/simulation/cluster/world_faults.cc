@@ -80,7 +80,7 @@ void World::order_failover() {
   const auto how = forced ? cluster::TakeOver::How::force : cluster::TakeOver::How::agreed;
   if (member.order(cluster::TakeOver{how})) return;
   note("{} is told to take over{}", member.host, forced ? " by force" : "");
-  if (forced) forced_until_ = now() + Seconds(7);
+  if (forced) forced_failovers_[member.host] = now();
 }
 
 // As redis-cli moves one, without its keys.
@@ -89,7 +89,8 @@ void World::move_slot() {
   Member* source = serving(slot);
   Member* target = serving(watched_[random().below(shape_.shards)]);
   if (source == nullptr || target == nullptr || source == target) return;
-  if (!moving_.insert(slot).second) return;  // two operators who move it at once leave it to `redis-cli --cluster fix`
+  // Two operators who move it at once leave it to `redis-cli --cluster fix`.
+  if (!moving_.insert(slot).second && excuse("one_move_per_slot")) return;
   const auto number = static_cast<uint16_t>(slot);
   if (target->order(SetSlot{.slot = number, .to = SetSlot::To::importing, .node = source->id})) {
     moving_.erase(slot);
@@ -111,15 +112,13 @@ void World::move_slot() {
       return;
     }
     note("slot {} is given to {}", number, target->host);
+    note_uninformed_replicas(number, *source);
     const auto is_reference_that_gets_it = [&](const auto& member) {
       const bool has_replaced_target = member->is_primary() && member->followed == target->host;
       return !member->is_ours() && (member.get() == target || has_replaced_target);
     };
     if (std::ranges::any_of(members_, is_reference_that_gets_it)) given_to_reference_.insert(number);
-    if (target->is_ours() && with_keys) imports_[number] = {.target = target, .incarnation = target->incarnation};
-    // If the source is being replaced, its successor knows nothing of this unless it hears the target.
-    const Nanos unsure = Millis(100) + (source->serves(number) ? Millis(0) : shape_.node_timeout);
-    forced_until_ = std::max(forced_until_, now() + unsure);
+    if (target->is_ours() && with_keys) imports_[number] = target;
     events().after(between(1, 5), [this, assign, source, target] {
       moving_.erase(assign.slot);
       source->order(assign);
@@ -146,6 +145,7 @@ void World::heal() {
   while (std::ranges::any_of(members_, [](const auto& member) { return member->loading; })) run_for(Millis(100));
   // Moves that were broken off are ended by the operator.
   for (const unsigned slot : moved_) {
+    excuse("operator_closes_slot");
     for (const auto& member : members_) {
       if (member->is_primary()) member->order(SetSlot{.slot = static_cast<uint16_t>(slot), .to = SetSlot::To::stable});
     }
@@ -161,6 +161,7 @@ void World::fix_dropped_slots() {
     for (const auto& member : members_) {
       if (member->up && member->is_primary()) primaries.push_back(member.get());
     }
+    excuse("operator_assigns_slot");
     note("slot {} is fixed: it goes to {}", slot, primaries.at(0)->host);
     const auto number = static_cast<uint16_t>(slot);
     primaries[0]->order(SetSlot{.slot = number, .to = SetSlot::To::importing, .node = primaries.at(1)->id});

@@ -1,4 +1,4 @@
-// A slot stays half moved while either shard changes its primary again and again.
+// Scripted histories in which a slot changes its owner, by a move or a failover, at an awkward moment.
 #include <algorithm>
 #include <array>
 
@@ -18,6 +18,19 @@ Member& World::add_empty_shard() {
   run_for(Seconds(2));
   wait_for_agreement();
   return primary;
+}
+
+void World::open_move(uint16_t slot, Member& source, Member& target) {
+  using cluster::SetSlot;
+  if (const auto error = target.order(SetSlot{slot, SetSlot::To::importing, source.id})) fail(*error);
+  if (const auto error = source.order(SetSlot{slot, SetSlot::To::migrating, target.id})) fail(*error);
+}
+
+// Only the target is told, as if the operator's other commands were still on their way.
+void World::end_move(uint16_t slot, const Member& source, Member& target) {
+  note_uninformed_replicas(slot, source);
+  note("slot {} is given to {}", slot, target.host);
+  if (const auto error = target.order(cluster::SetSlot{slot, cluster::SetSlot::To::node, target.id})) fail(*error);
 }
 
 void World::change_primary(const std::vector<Member*>& shard) {
@@ -46,8 +59,7 @@ Outcome World::run_interrupted_move() {
   Member& source = *members_[0];
   const std::array shards{shard_of(source), shard_of(target)};
   const auto slot = static_cast<uint16_t>(watched_[0] + 1);
-  if (const auto error = target.order(SetSlot{slot, SetSlot::To::importing, source.id})) fail(*error);
-  if (const auto error = source.order(SetSlot{slot, SetSlot::To::migrating, target.id})) fail(*error);
+  open_move(slot, source, target);
   const auto is_open = [&] {
     const auto is_alone = [](const auto& shard) { return std::ranges::count_if(shard, &Member::is_primary) == 1; };
     if (!std::ranges::all_of(shards, is_alone)) return false;
@@ -64,6 +76,55 @@ Outcome World::run_interrupted_move() {
     wait_until(Seconds(5), "the slot is open between the two primaries", is_open);
     wait_for_agreement();
   }
+  return finish(outcome_);
+}
+
+Outcome World::run_forced_failover() {
+  warm_up();
+  Member& replica = *members_[shape_.shards];
+  network().isolate(0);
+  if (const auto error = replica.order(cluster::TakeOver{cluster::TakeOver::How::force})) fail(*error);
+  forced_failovers_[replica.host] = now();
+  run_for(2 * shape_.node_timeout);
+  if (serving(watched_[0]) != &replica) fail("the replica has not taken over");
+  network().heal();
+  wait_for_agreement();
+  return finish(outcome_);
+}
+
+Outcome World::run_failover_amid_moves() {
+  warm_up();
+  const auto slot = static_cast<uint16_t>(watched_[1] + 1);
+  watched_.push_back(slot);
+  network().isolate(0);
+  for (size_t move = 0; move < 40 && !failed(); ++move) {
+    Member &source = *members_[1 + move % 2], &target = *members_[2 - move % 2];
+    open_move(slot, source, target);
+    end_move(slot, source, target);
+    run_for(Millis(50));
+  }
+  network().heal();
+  wait_for_agreement();
+  return finish(outcome_);
+}
+
+Outcome World::run_move_from_replaced_source() {
+  warm_up();
+  Member &source = *members_[0], &target = *members_[1], &replica = *members_[shape_.shards];
+  const auto slot = static_cast<uint16_t>(watched_[0] + 1);
+  watched_.push_back(slot);
+  replica.lags = true;
+  open_move(slot, source, target);
+  crash(source, false, 5 * shape_.node_timeout);
+  wait_until(Seconds(2), "the replica takes over", [&] { return replica.serves(slot); });
+  replica.lags = false;
+  run_for(between(0, 500));
+  network().cut_both_ways(replica.host, target.host);
+  end_move(slot, source, target);
+  imports_[slot] = &target;
+  run_for(3 * shape_.node_timeout);
+  network().heal();
+  wait_for_agreement();
   return finish(outcome_);
 }
 

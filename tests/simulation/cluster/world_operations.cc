@@ -28,6 +28,7 @@ Outcome World::run_operated() {
 
 // Lets the replicas that can do so receive everything.
 void World::pause_writes() {
+  excuse("replicas_catch_up");
   writes_ = false;
   run_for(Millis(30));
   // A member that an earlier event keeps busy reads only between its slow commands.
@@ -122,6 +123,7 @@ void World::restart_shard() {
     if (member != complete) spoil_files(*member);
     // An empty primary waits without limit, and one with data for the node timeout.
     const bool may_be_late = member != shard[0] && shard.size() == 2 && shard[0]->data.last == nullptr;
+    if (!may_be_late) excuse("shard_returns_together");
     crash(*member, chance(0.3), down + between(0, may_be_late ? 4000 : shape_.node_timeout.count() / 3));
     slow_down_load(*member);
   }
@@ -217,7 +219,8 @@ void World::restore_backups() {
   run_for(Seconds(2));
   wait_for_agreement();
   const Member* last = serving(watched_[shape_.shards - 1]);
-  if (in_time && last != nullptr && last->data.has(undone)) fail("the restore of a backup is undone");
+  if (last == nullptr) return fail("the restored shard is not served");
+  if (last->data.has(undone) && (in_time || !excuse("slow_restore"))) fail("the restore of a backup is undone");
 }
 
 // A node is given a backup long after it has handed over. That is just old data.
@@ -236,7 +239,7 @@ void World::plant_late_backup() {
 void World::check_acknowledged() {
   for (size_t shard = 0; shard < shape_.shards && !failed(); ++shard) {
     const Member* kept = serving(watched_[shard]);
-    if (kept == nullptr) continue;
+    if (kept == nullptr) return fail("shard {} is not served", shard);
     std::vector<uint64_t> numbers;
     for (const Write* at = kept->data.last.get(); at != nullptr; at = at->before.get()) numbers.push_back(at->number);
     std::ranges::reverse(numbers);
