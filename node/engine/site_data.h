@@ -26,7 +26,11 @@ class SiteData {
   virtual bool records_changes() const = 0;
   // Records that a key is about to be evicted.
   virtual void evicting(int db, std::string_view key) = 0;
-  // Visits the keys that are missing because of an eviction which another site may still cancel, from one SCAN cursor to a
+  // Notes that a client lists the keys which match this pattern, perhaps in order to delete them.
+  virtual void note_listing(int db, std::string_view pattern) = 0;
+  // Returns whether such a listing includes this expired key, because an absent site may have extended it.
+  virtual bool lists_expired(int db, std::string_view key) = 0;
+  // Visits the evicted or expired keys that are gone here, but that another site may still restore, from one SCAN cursor to a
   // later one. Two cursors of 0 stand for the whole database.
   virtual void for_each_that_may_return(int db, uint64_t from, uint64_t to,
                                         const std::function<void(std::string_view key)>& visit) = 0;

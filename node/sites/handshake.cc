@@ -126,7 +126,7 @@ Verdict Handshake::judge(Peer& peer) {
 
 // After an automatic sync, a cache evicts the keys that its clients have written, at all sites.
 bool Handshake::would_purge_kept_keys() const {
-  if (!site_.options.cache || std::ranges::none_of(peers_, &Peer::keeps_keys)) return false;
+  if (!site_.options.cache || std::ranges::none_of(peers_, &Peer::side_keeps_keys)) return false;
   return site_.state.exists() ? site_.state.unshared || site_.accepted_writes
                               : site_.env.continuity().undelivered.has_value();
 }

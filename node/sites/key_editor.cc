@@ -230,6 +230,7 @@ void KeyEditor::evict() {
   const Stamp seen = header_.expiry_stamp.value_or(Stamp());
   header_.eviction = EvictionStamp{stamp().time, context_.state.round, {seen.time, seen.writer}};
   end_cells(Fate::evicted);
+  context_.note_eviction(key_);
 }
 
 // The repetition is a time, because it must also exceed that of a clear which was pruned here but not at a peer.

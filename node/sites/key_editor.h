@@ -50,6 +50,7 @@ struct EditContext {
   HybridTime last_written = 0;  // the time of this writer's last put or increment
   uint64_t saves = 0;           // of headers and cells
   RecentReads reads{store};
+  std::function<void(Key key)> note_eviction = [](Key) {};  // by this site or another
 };
 
 class KeyEditor {

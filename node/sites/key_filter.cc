@@ -16,6 +16,15 @@ uint64_t filter_bits(uint64_t hash) {
   return 1ULL << (hash >> 58) | 1ULL << (hash >> 52 & 63) | 1ULL << (hash >> 46 & 63);
 }
 
+constexpr size_t kLongestPrefix = 64;
+
+uint64_t derived_hash(uint64_t hash, uint64_t purpose) { return XXH3_64bits_withSeed("", 0, hash + purpose); }
+
+std::array<uint64_t, 4> hashes_of_prefix(Key prefix) {
+  const uint64_t hash = KeyFilter::hash_of(prefix);
+  return {derived_hash(hash, 1), derived_hash(hash, 2), derived_hash(hash, 3), derived_hash(hash, 4)};
+}
+
 }  // namespace
 
 KeyFilter::KeyFilter(size_t most_bytes)
@@ -27,6 +36,12 @@ uint64_t KeyFilter::hash_of(Key key) {
 
 std::array<uint64_t, 4> KeyFilter::hashes_of_database(int db) {
   return {hash_of({~db, "0"}), hash_of({~db, "1"}), hash_of({~db, "2"}), hash_of({~db, "3"})};
+}
+
+uint64_t KeyFilter::hash_of_eviction(uint64_t hash_of_key) { return derived_hash(hash_of_key, 0); }
+
+std::array<uint64_t, 4> KeyFilter::hashes_of_listing(int db, std::string_view pattern) {
+  return hashes_of_prefix({db, pattern.substr(0, std::min(pattern.find_first_of("*?[\\"), kLongestPrefix))});
 }
 
 void KeyFilter::add_hash(uint64_t hash) {
@@ -53,7 +68,13 @@ void KeyFilter::index() {
 
 bool KeyFilter::may_contain(Key key) const {
   const auto matches = [this](uint64_t hash) { return may_contain_hash(hash); };
-  return matches(hash_of(key)) || std::ranges::all_of(hashes_of_database(key.db), matches);
+  const uint64_t hash = hash_of(key);
+  if (matches(hash) || std::ranges::all_of(hashes_of_database(key.db), matches)) return true;
+  if (!matches(hash_of_eviction(hash))) return false;
+  for (size_t size = 0; size <= std::min(key.name.size(), kLongestPrefix); ++size) {
+    if (std::ranges::all_of(hashes_of_prefix({key.db, key.name.substr(0, size)}), matches)) return true;
+  }
+  return false;
 }
 
 bool KeyFilter::may_contain_hash(uint64_t hash) const {

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "node/sites/encoding.h"
@@ -20,12 +21,16 @@ class KeyFilter {
   static uint64_t hash_of(Key key);
   // A filter with these hashes contains every key of the database. There are several, because a false match is costly.
   static std::array<uint64_t, 4> hashes_of_database(int db);
+  // A filter also contains a key if it has the hash of its eviction, and those of a listing whose pattern begins like the key.
+  static uint64_t hash_of_eviction(uint64_t hash_of_key);
+  static std::array<uint64_t, 4> hashes_of_listing(int db, std::string_view pattern);
 
   void add_hash(uint64_t hash);
   void add(const KeyFilter& other);
   bool may_contain_hash(uint64_t hash) const;
   // Becomes a Bloom filter now. Until then, may_contain() searches the list.
   void index();
+  bool is_indexed() const { return !words_.empty(); }
   bool may_contain(Key key) const;
   size_t bytes() const { return (listed_.capacity() + words_.capacity()) * sizeof(uint64_t); }
 

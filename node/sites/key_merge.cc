@@ -45,7 +45,7 @@ void KeyEditor::merge(const KeyChange& theirs, const Outbox* source, bool refuse
     merge_cell(cell, merge);
     last_use = std::max(last_use, last_write(cell.metadata));
   });
-  if (merge.evicts && merge.restores) restore_old_values();
+  if (merge.evicts) merge.restores ? restore_old_values() : context_.note_eviction(key_);
   remove_deleted_document();
   if (!other_types_.empty()) resolve_types();
   if (changed_ && store_.type() && store_.expiry() != header_.expiry) store_.set_expiry(header_.expiry);

@@ -52,6 +52,7 @@ Traits Peer::own_traits() const {
   const Eviction matched{eviction.scope, std::min(eviction.maxmemory, matched_maxmemory_)};
   Traits traits{eviction, matched.tolerance(), may_give_up_data(site_)};
   traits.keeps_keys = !site_.options.may_lose_keys();
+  traits.third_site_keeps_keys = site_.peers_that_keep_keys > (keeps_keys() ? 1 : 0);
   for (const auto& [site, report] : site_.state.reports) {
     if (report.standing.is_member() && traits.side.members++ == 0) traits.side.first_member = site;
   }
@@ -66,6 +67,11 @@ bool Peer::objects_to(const Eviction& eviction) const {
 bool Peer::keeps_keys() const {
   const std::optional<Traits>& traits = link ? link->traits : reached_traits_;
   return traits && traits->keeps_keys;
+}
+
+bool Peer::side_keeps_keys() const {
+  const std::optional<Traits>& traits = link ? link->traits : reached_traits_;
+  return traits && (traits->keeps_keys || traits->third_site_keeps_keys);
 }
 
 Result<uint64_t> Peer::check_greeting(const Greeting& theirs) const {

@@ -83,6 +83,8 @@ class Peer {
   // Returns whether these settings would evict keys that the peer must keep, as far as its last greeting shows.
   bool objects_to(const Eviction& eviction) const;
   bool keeps_keys() const;
+  // Returns whether the peer must keep its keys, or knows a third site that must.
+  bool side_keeps_keys() const;
   bool has_greeted() const { return has_greeted_; }
   // Returns whether this site's settings were at least as harsh when the sites last linked.
   bool has_agreed_to(const Eviction& eviction) const { return agreed_ && !eviction.is_harsher_than(*agreed_); }

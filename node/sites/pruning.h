@@ -37,6 +37,7 @@ class Pruner {
   void poll(const Peers& peers);
   // Returns whether this site must not begin another round.
   bool holds_rounds() const { return holds_rounds_; }
+  bool member_is_absent() const { return peers_.member_is_absent; }
   // Returns whether the metadata is so large that the usual conditions are dropped until the end of the scan.
   static bool is_urgent(const SiteOptions& options, const SiteStore& store);
   // Some deletions also apply to values that only the absent site has. Ordinary traffic produces them without end, so they

@@ -12,7 +12,9 @@ namespace holdfast::node::sites {
 
 struct SiteContext {
   SiteContext(SiteOptions options, SiteEnvironment& env, SiteStore& store, SiteState& state)
-      : options(std::move(options)), env(env), store(store), state(state) {}
+      : options(std::move(options)), env(env), store(store), state(state) {
+    edits.note_eviction = [this](Key key) { note_eviction(key); };
+  }
   SiteContext(const SiteContext&) = delete;
   SiteContext& operator=(const SiteContext&) = delete;
 
@@ -23,6 +25,10 @@ struct SiteContext {
   }
   void set_unshared() {
     if (!std::exchange(state.unshared, true)) record.state_changed();
+  }
+  // A key is gone here because it has expired, or because some site has evicted it.
+  void note_eviction(Key key) {
+    if (std::optional<UndeliveredKeys>& keys = env.continuity().undelivered) keys->add_eviction(key);
   }
 
   SiteOptions options;
@@ -37,6 +43,7 @@ struct SiteContext {
   Mesh mesh;
   uint64_t flushes_version = 1;  // It changes when the peers have to be sent the state's flushes.
   bool accepted_writes = false;
+  int64_t peers_that_keep_keys = 0;
 };
 
 }  // namespace holdfast::node::sites

@@ -68,6 +68,7 @@ void SiteMachine::stop() {
 bool SiteMachine::poll() {
   if (stopped_) return false;
   if (!site_.state.exists()) handshake_.choose_founder();
+  site_.peers_that_keep_keys = std::ranges::count_if(peers_, &Peer::keeps_keys);
   track_undelivered_keys();
   if (at_limit()) enforce_limit();
   const bool has_applied_flushes = apply_flushes();
@@ -340,7 +341,21 @@ void SiteMachine::evict(Key key) {
 }
 
 bool SiteMachine::may_remove_expired(Key key, WallTime expiry) {
-  return expiry < to_wall(site_.state.settled_time) && site_.store.open(key).header().empty();
+  const bool may_remove = expiry < to_wall(site_.state.settled_time) && site_.store.open(key).header().empty();
+  if (may_remove) site_.note_eviction(key);
+  return may_remove;
+}
+
+// A key that was created during the stall has never reached that site.
+bool SiteMachine::may_have_missed_extension(const KeyHeader& header) const {
+  const HybridTime stall_began = site_.edits.stall.began;
+  return stall_began != 0 ? header.string.born < stall_began : pruner_.member_is_absent();
+}
+
+bool SiteMachine::lists_expired(Key key) {
+  if (may_have_missed_extension(load_header(site_.store.open(key).header(), site_.state.horizon()))) return true;
+  site_.note_eviction(key);
+  return false;
 }
 
 bool SiteMachine::frees_expired(bool memory_is_short) const {

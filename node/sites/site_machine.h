@@ -91,6 +91,10 @@ class SiteMachine {
   void end_transaction();
   // The store has lost its latest transactions, and their records were not propagated.
   void writes_undone();
+  // Returns whether a site that is absent or slow may have extended the expired key with this header.
+  bool may_have_missed_extension(const KeyHeader& header) const;
+  // Returns whether KEYS and SCAN must therefore list this expired key. If not, it counts as evicted for note_listing().
+  bool lists_expired(Key key);
   // A client has read this key, and the eviction policy spares keys that are in use.
   void note_read(Key key) { site_.edits.reads.add(key); }
   // Queues a publication for each peer that can take it now, and drops it for the others. This may occur at any time.
@@ -101,6 +105,8 @@ class SiteMachine {
   void note_change(Key key);
   void note_miss(Key key);
   void note_flush(int db);
+  // Notes a client's KEYS or SCAN, which cannot list what a forgotten peer still has.
+  void note_listing(int db, std::string_view pattern);
   // Returns a filter of these keys if some can be evicted now.
   const KeyFilter* keys_to_purge();
   void purged();

@@ -44,6 +44,13 @@ void SiteMachine::note_flush(int db) {
   if (UndeliveredKeys* keys = undelivered_keys()) keys->add_database(db);
 }
 
+// While all peers are members, the listing itself shows the keys that can return. And a read must not cause deletions at a site
+// that has to keep its keys.
+void SiteMachine::note_listing(int db, std::string_view pattern) {
+  std::optional<UndeliveredKeys>& keys = continuity_.undelivered;
+  if (keys && keys->is_shared() && std::ranges::none_of(peers_, &Peer::side_keeps_keys)) keys->add_listing(db, pattern);
+}
+
 // Only an operator's SITE JOIN may undo what clients have written here.
 void SiteMachine::prepare_purge(const Peer& donor) {
   track_undelivered_keys();

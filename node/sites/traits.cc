@@ -34,6 +34,7 @@ void put_traits(std::string& to, const Traits& traits) {
   put_number(to, traits.side.members);
   put_string(to, traits.side.first_member);
   put_number(to, traits.keeps_keys);
+  put_number(to, traits.third_site_keeps_keys);
 }
 
 std::optional<Traits> parse_traits(std::string_view bytes) {
@@ -41,6 +42,7 @@ std::optional<Traits> parse_traits(std::string_view bytes) {
   Traits traits{read_eviction(from), read_eviction(from), from.flag(), {from.number(), std::string(from.string())}};
   // Version 0.6.0 ends here.
   traits.keeps_keys = from.has_more() ? from.flag() : !traits.relinks && !traits.eviction.may_evict_any_key();
+  traits.third_site_keeps_keys = from.has_more() && from.flag();
   return from.ok() ? std::optional(traits) : std::nullopt;
 }
 

@@ -46,7 +46,8 @@ struct Traits {
   Eviction tolerance;    // for the receiver's eviction
   bool relinks = false;  // The sender gives up its data if it is on the losing side.
   Side side;
-  bool keeps_keys = false;  // The sender is persistent, and has keys that it never evicts.
+  bool keeps_keys = false;             // The sender is persistent, and has keys that it never evicts.
+  bool third_site_keeps_keys = false;  // The sender has reached such a site, which the receiver may be unable to reach.
   bool operator==(const Traits&) const = default;
 };
 

@@ -62,6 +62,19 @@ void UndeliveredKeys::add_database(int db) {
   for (const uint64_t hash : KeyFilter::hashes_of_database(db)) add_hash(hash);
 }
 
+// In a long partition, most evicted keys were written in it. Adding their own hashes again does not fill a Bloom filter.
+void UndeliveredKeys::add_eviction(Key key) {
+  const uint64_t hash = KeyFilter::hash_of(key);
+  const auto has_key = [&](const KeyFilter& filter) { return filter.is_indexed() && filter.may_contain_hash(hash); };
+  const bool is_outdated = has_key(newer_) || has_key(older_) ||
+                           std::ranges::any_of(missed_by_, [&](const auto& each) { return has_key(each.second.keys); });
+  add_hash(is_outdated ? hash : KeyFilter::hash_of_eviction(hash));
+}
+
+void UndeliveredKeys::add_listing(int db, std::string_view pattern) {
+  for (const uint64_t hash : KeyFilter::hashes_of_listing(db, pattern)) add_hash(hash);
+}
+
 void UndeliveredKeys::add_hash(uint64_t hash) {
   newer_.add_hash(hash);
   if (!shared_) return;
@@ -109,7 +122,13 @@ void UndeliveredKeys::add_inherited(const SiteState& state, SiteStore& store) {
     keys.clear();
     cursor = store.scan_metadata(cursor, [&](Key key, std::string_view, bool) { keys.emplace_back(key); });
     for (const OwnedKey& key : keys) {
-      if (may_have_own_change(store.open(key), state)) older_.add_hash(KeyFilter::hash_of(key));
+      KeyStore& stored = store.open(key);
+      const uint64_t hash = KeyFilter::hash_of(key);
+      if (may_have_own_change(stored, state)) {
+        older_.add_hash(hash);
+      } else if (load_header(stored.header(), state.horizon()).is_evicted()) {
+        older_.add_hash(KeyFilter::hash_of_eviction(hash));
+      }
     }
   } while (cursor != 0);
 }

@@ -1,6 +1,10 @@
 // The keys that a cache's clients have changed, for as long as a peer may be missing those changes. If the cache has to
 // take that peer's data, these keys are outdated in it.
 //
+// A deletion by pattern does not find the keys that the cache has evicted, and names none of them. So an evicted or expired key is
+// outdated too if a client has listed keys with a pattern that can match it. The other evictions must not count, because they
+// would take the keys that are in use at the peer.
+//
 // The metadata cannot tell this. It also has the peers' writes, and is pruned, and settles once a peer is forgotten.
 // From then on, and while there is no site state, a successor could not even estimate the keys, so the primary shares them
 // with its replicas.
@@ -32,6 +36,8 @@ class UndeliveredKeys {
 
   void add(Key key) { add_hash(KeyFilter::hash_of(key)); }
   void add_database(int db);
+  void add_eviction(Key key);
+  void add_listing(int db, std::string_view pattern);
   // Drops the keys that all members have, except for the peers that are not members.
   void poll(const SiteState& state, const SiteOptions& options, SiteStore& store);
 

@@ -20,12 +20,17 @@
 namespace holdfast::node {
 namespace {
 
-// Another site may restore a key that this one has evicted. KEYS and SCAN list it until that is decided, because an
-// invalidation by pattern would otherwise miss it.
-void for_each_that_may_return(Call& call, uint64_t from, uint64_t to,
-                              const std::function<void(std::string_view key)>& visit) {
+// Another site may restore a key that is evicted or expired here. KEYS and SCAN list it until that is decided, because an
+// invalidation by pattern would otherwise miss it. Returns null outside a site.
+SiteData* begin_listing(Call& call, std::string_view pattern) {
   const SiteParts& site = call.node.site();
-  if (site.has_state) site.data->for_each_that_may_return(call.db(), from, to, visit);
+  if (!site.has_state) return nullptr;
+  site.data->note_listing(call.db(), pattern);
+  return site.data;
+}
+
+bool is_listed(Call& call, SiteData* site, const Entry& entry) {
+  return !call.keys.is_expired(entry) || (site != nullptr && site->lists_expired(call.db(), entry.key()));
 }
 
 void keys(Call& call) {
@@ -40,9 +45,10 @@ void keys(Call& call) {
     call.reply.bulk(key);
     ++count;
   };
-  for_each_that_may_return(call, 0, 0, list);
+  SiteData* const site = begin_listing(call, pattern);
+  if (site != nullptr) site->for_each_that_may_return(call.db(), 0, 0, list);
   const bool finished = call.keys.table(call.db()).for_each_while([&](const Entry& entry) {
-    if (!call.keys.is_expired(entry) && !visible.hides(entry.key())) list(entry.key());
+    if (is_listed(call, site, entry) && !visible.hides(entry.key())) list(entry.key());
     return ++seen % 64 != 0 || escort == nullptr || !escort->interrupts();
   });
   if (finished) return call.reply.end_deferred_array(mark, count);
@@ -54,6 +60,7 @@ void scan(Call& call) {
   ScanOptions options;
   if (!parse_scan_cursor(call, call.args[1], options) || !parse_scan_options(call, 2, ScanOf::keys, options)) return;
   const VisibleKeys visible(call.node);
+  SiteData* const site = begin_listing(call, options.pattern.value_or("*"));
   std::vector<std::string> found;
   std::vector<std::string> expired;
   uint64_t cursor = options.cursor;
@@ -62,15 +69,15 @@ void scan(Call& call) {
     ++seen;
     if (!options.matches(entry.key()) || visible.hides(entry.key())) return;
     if (options.type && !iequals(*options.type, type_name(entry.type()))) return;
-    auto& keys = call.keys.is_expired(entry) ? expired : found;
+    auto& keys = is_listed(call, site, entry) ? found : expired;
     if (claim_element(call, entry.key(), keys)) keys.emplace_back(entry.key());
   };
   for (int64_t buckets = 0; buckets < options.most_buckets(); ++buckets) {
     cursor = call.keys.scan(call.db(), cursor, visit);
     if (cursor == 0 || seen >= options.count) break;
   }
-  if (!options.type) {
-    for_each_that_may_return(call, options.cursor, cursor, [&](std::string_view key) {
+  if (site != nullptr && !options.type) {
+    site->for_each_that_may_return(call.db(), options.cursor, cursor, [&](std::string_view key) {
       if (options.matches(key) && claim_element(call, key, found)) found.emplace_back(key);
     });
   }

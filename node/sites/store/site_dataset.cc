@@ -213,17 +213,28 @@ void SiteDataset::evicting(int db, std::string_view key) {
   has_evicted_ = true;
 }
 
+void SiteDataset::note_listing(int db, std::string_view pattern) {
+  if (machine_ != nullptr) machine_->note_listing(db, pattern);
+}
+
+bool SiteDataset::lists_expired(int db, std::string_view key) {
+  return machine_ != nullptr && machine_->lists_expired({db, key});
+}
+
 bool SiteDataset::may_return(sites::Key key, std::string_view header) const {
   if (header.empty() || node_.keys().find_raw(key.db, key.name) != nullptr) return false;
   const sites::KeyHeader loaded = sites::load_header(header, state_.horizon());
-  return loaded.is_evicted() && loaded.expiry.value_or(WallTime::max()) >= node_.keys().now();
+  if (!loaded.is_evicted()) return false;
+  const bool is_expired = loaded.expiry && *loaded.expiry < node_.keys().now();
+  return !is_expired || (machine_ != nullptr && machine_->may_have_missed_extension(loaded));
 }
 
-// Linked sites either all evict or all do not, so the others need not search their metadata.
+// Linked sites either all evict or all do not, so the others need to search their metadata only for expired keys.
 void SiteDataset::for_each_that_may_return(int db, uint64_t from, uint64_t to,
                                            const std::function<void(std::string_view key)>& visit) {
   const NodeConfig& config = node_.config();
-  if (config.max_memory_bytes == 0 || config.eviction_policy == EvictionPolicy::noeviction) return;
+  const bool evicts = config.max_memory_bytes != 0 && config.eviction_policy != EvictionPolicy::noeviction;
+  if (!evicts && (machine_ == nullptr || !machine_->may_have_missed_extension({}))) return;
   parts().store.metadata().for_each_between(db, from, to, [&](sites::Key key, std::string_view header, bool) {
     if (may_return(key, header)) visit(key.name);
   });

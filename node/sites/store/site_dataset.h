@@ -79,6 +79,8 @@ class SiteDataset final : public SiteData, private ExpiryGuard {
   size_t uncounted_bytes() const override;
   bool records_changes() const override;
   void evicting(int db, std::string_view key) override;
+  void note_listing(int db, std::string_view pattern) override;
+  bool lists_expired(int db, std::string_view key) override;
   void for_each_that_may_return(int db, uint64_t from, uint64_t to,
                                 const std::function<void(std::string_view key)>& visit) override;
   void end_removals() override;

@@ -3,12 +3,13 @@
 import contextlib
 import itertools
 import select
+import struct
 
 import pytest
 
 from deployments import Refused, decoded
 from differential import Bare
-from harness import Server, Workspace, patience, poll
+from harness import BIN, Server, Workspace, patience, poll
 from sites import AOF, CACHE, Site, Sites, call, pipeline
 from tiers import cases
 
@@ -173,7 +174,7 @@ def test_expired_keys_are_hidden_and_kept_until_no_site_can_extend_them(space: W
         with sites.partition(paris):
             run(paris, ";".join(f"PEXPIRE {name} 20" for name in names))
             poll(lambda: not paris("EXISTS", *names), 10, "the keys have expired")
-            assert run(paris, "KEYS *; SCAN 0; RANDOMKEY; DBSIZE; DEL deleted; HSET recreated new 1") == [[], ["0", []], None, 4, 0, 1]
+            assert run(paris, "RANDOMKEY; DBSIZE; DEL deleted; HSET recreated new 1") == [None, 4, 0, 1]
             run(virginia, "EXPIRE extended 1000; EXPIRE deleted 1000; SET late 1 PX 1")
         sites.wait_settled()
         for node in paris.nodes + virginia.nodes:
@@ -256,6 +257,66 @@ def test_a_cancelled_eviction_does_not_undo_an_invalidation(space: Workspace, li
         for site in sites:
             assert [key for key in sorted(keys) if site("EXISTS", key)] == ["kept", "queue"]
             assert run(site, "SELECT 1; DBSIZE")[1] == 0
+
+
+@pytest.mark.parametrize("is_freed", [False, True], ids=["kept", "freed"])
+def test_an_extension_does_not_undo_a_deletion_by_pattern(space: Workspace, is_freed: bool) -> None:
+    keys = ["keys:1", "listed:1", "scan:1"]
+    with Sites(space, AOF) as sites:
+        paris, virginia = sites.start()
+        run(paris, "DEBUG SET-ACTIVE-EXPIRE 0; MSET keys:1 old listed:1 old scan:1 old")
+        sites.wait_settled()
+        paris("SET", "linked", 1, "PX", 1)
+        poll(lambda: sorted(paris("KEYS", "*")) == keys and paris("DBSIZE") == 4, 10, "a linked site hides an expired key")
+        paris("DEL", "linked")
+        sites.wait_settled()
+        with sites.partition(paris):
+            pipeline(paris.entry, [("PEXPIRE", key, 1) for key in keys])
+            poll(lambda: not paris("EXISTS", *keys) and paris.peer(virginia)["state"] == "connecting", 20, "the keys have expired")
+            pipeline(virginia.entry, [("EXPIRE", key, 1000) for key in keys])
+            if is_freed:
+                poll(lambda: not paris("EXISTS", *keys) and paris("DBSIZE") == 0, 20, "the expired keys are freed")
+                paris("SET", "unknown to the peer", 1, "PX", 1)
+                poll(lambda: not paris("EXISTS", "unknown to the peer"), 10, "the new key has expired")
+            assert sorted(paris("KEYS", "*")) == sorted(scan(paris, "*")) == keys
+            paris("DEL", *paris("KEYS", "keys:*"), *scan(paris, "scan:*"))
+            assert paris("KEYS", "*") == ["listed:1"]
+        sites.wait_settled()
+        assert [site("KEYS", "*") for site in sites] == [["listed:1"]] * 2
+
+
+@pytest.mark.parametrize("history", ["evicted", "expired", "failover"])
+def test_a_relink_does_not_undo_a_deletion_by_pattern(space: Workspace, history: str) -> None:
+    views, sessions = ([f"{prefix}:{i}" for i in range(200)] for prefix in ("view", "session"))
+    conf = CACHE + "maxmemory 64mb\nmaxmemory-policy volatile-lru\nsite-metadata-limit 64mb\n"
+    offset = space.subfolder("clock") / "offset"
+    offset.write_bytes(struct.pack("q", 0))
+    with Sites(space, conf, paris="node", virginia="pair" if history == "failover" else "node") as sites:
+        paris, virginia = sites.start(env={"LD_PRELOAD": str(BIN / "libfaulty_clock.so"), "FAULTY_CLOCK": str(offset)})
+        fill(paris, "lasting", 2000)
+        pipeline(paris.entry, [("SET", key, "old", "EX", 100_000) for key in views + sessions])
+        sites.wait_settled()
+        with sites.partition(paris):
+            for site, other in (paris, virginia), (virginia, paris):
+                site("SITE", "FORGET", other.name)
+            if history == "expired":
+                # A command that shortens a TTL counts as an invalidation, so the clocks have to advance.
+                pipeline(paris.entry, [("PERSIST", key) for key in views + sessions])
+                with offset.open("r+b") as file:
+                    file.write(struct.pack("q", 200_000))
+            for batch in itertools.count():
+                if not virginia("EXISTS", *views, *sessions):
+                    break
+                pipeline(virginia.entry, [("SET", f"page:{batch}:{i}", "v" * 100_000, "EX", 1000) for i in range(50)])
+            poll(lambda: not virginia.info()["site_metadata_keys"], 60, "the evictions have settled", 0.05)
+            assert scan(virginia, "view:*") == []
+            if history == "failover":
+                call(virginia.primary, "FAILOVER")
+                poll(lambda: virginia.primary is virginia.nodes[1], 60, "the replica has taken over", 0.05)
+            paris("SET", "view:new", 1)
+        sites.wait_settled()
+        for site in sites:
+            assert (site("KEYS", "view:*"), site("EXISTS", *sessions)) == (["view:new"], len(sessions))
 
 
 def test_an_extension_does_not_undo_a_write_that_found_its_key_expired(space: Workspace) -> None:

@@ -253,6 +253,23 @@ def test_a_restarted_cache_deletes_nothing_at_a_persistent_peer(space: Workspace
         assert [sorted(site("SMEMBERS", "users")) for site in sites] == [["alice", "bob"]] * 2
 
 
+def test_a_restarted_cache_deletes_nothing_at_a_persistent_site_that_it_cannot_reach(space: Workspace) -> None:
+    with Sites(space, CACHE + "site-start-timeout 100\n", paris="node", virginia="node", tokyo="node") as sites:
+        sites.all[0].conf += AOF
+        paris, virginia, tokyo = sites.start()
+        paris("SADD", "users", "alice", "bob")
+        sites.wait_settled()
+        with sites.partition(virginia, paris):
+            with sites.partition(virginia, tokyo):
+                virginia.kill(lose_files=True)
+                virginia.start().wait_whole()
+                virginia("SADD", "users", "carol")
+            poll(lambda: virginia.peer(tokyo)["state"] == "diverged", 60, "the caches have diverged", 0.05)
+            virginia("SITE", "JOIN", "tokyo")
+        sites.wait_settled()
+        assert [sorted(site("SMEMBERS", "users")) for site in sites] == [["alice", "bob"]] * 3
+
+
 EVICTING = f"{AOF}{LRU}maxmemory 64mb\nsite-metadata-limit 100kb\nsite-start-timeout 100\n"
 
 

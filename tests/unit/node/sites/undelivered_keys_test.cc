@@ -83,6 +83,25 @@ TEST_F(UndeliveredKeysCopy, IsDroppedByAnUpdateThatIsCutOffOrUnknown) {
   EXPECT_FALSE(copy);
 }
 
+TEST_F(UndeliveredKeysCopy, HasTheEvictedKeysThatAListingCouldHaveMatched) {
+  const std::string long_prefix(100, 'x'), long_key = long_prefix + "1";
+  forget_peer();
+  pass_generations(1);
+  for (const Key key : {Key{0, "view:1"}, Key{1, "view:1"}, Key{0, "viewer"}, Key{0, long_key}, Key{2, "any"}})
+    keys.add_eviction(key);
+  pass_generations(3);
+  keys.add_listing(0, "view:[0-9]*");
+  keys.add_listing(0, long_prefix + "*");
+  keys.add_listing(2, "*y");
+  UndeliveredKeys::apply_update(keys.take_update(), copy);
+  ASSERT_TRUE(copy);
+  ASSERT_TRUE(copy->take_data_of("peer", 1, site.state, site.store));
+  for (const Key key : {Key{0, "view:1"}, Key{0, long_key}, Key{2, "any"}})
+    EXPECT_TRUE(copy->outdated().may_contain(key)) << key.name;
+  for (const Key key : {Key{0, "view:2"}, Key{1, "view:1"}, Key{0, "viewer"}, Key{2, "many"}})
+    EXPECT_FALSE(copy->outdated().may_contain(key)) << key.name;
+}
+
 // Replicas of other versions and builds compare these.
 TEST(KeyFilter, HashesWithXxh3) { EXPECT_EQ(KeyFilter::hash_of({0, ""}), 0x2d06800538d394c2); }
 
