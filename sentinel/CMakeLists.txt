@@ -16,9 +16,12 @@ holdfast_library(sentinel/core/failover DEPENDS common/base sentinel/model senti
 holdfast_library(sentinel/core/joining DEPENDS common/base common/quorum sentinel/model sentinel/core/rules
                  sentinel/core/monitored sentinel/core/links sentinel/core/observation sentinel/core/peers
                  sentinel/core/failover)
+# reports/ describes the state to clients and operators. No decision depends on it.
+holdfast_library(sentinel/core/reports DEPENDS common/base sentinel/model sentinel/core/rules sentinel/core/monitored
+                 sentinel/core/links sentinel/core/peers sentinel/core/failover sentinel/core/joining)
 holdfast_library(sentinel/core DEPENDS common/base common/time common/hello sentinel/model sentinel/core/rules
                  sentinel/core/monitored sentinel/core/links sentinel/core/observation sentinel/core/peers
-                 sentinel/core/detection sentinel/core/failover sentinel/core/joining)
+                 sentinel/core/detection sentinel/core/failover sentinel/core/joining sentinel/core/reports)
 
 holdfast_unit(sentinel_io ASIO)
 holdfast_library(sentinel/options DEPENDS common/base common/fs common/config sentinel/model)

@@ -4,13 +4,13 @@
 
 #include "sentinel/core/failover/elections.h"
 #include "sentinel/core/failover/strict_advice.h"
-#include "sentinel/core/group_report.h"
-#include "sentinel/core/group_view.h"
-#include "sentinel/core/instance_fields.h"
-#include "sentinel/core/instance_summaries.h"
 #include "sentinel/core/machine.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/peers/twins.h"
+#include "sentinel/core/reports/group_report.h"
+#include "sentinel/core/reports/group_view.h"
+#include "sentinel/core/reports/instance_fields.h"
+#include "sentinel/core/reports/instance_summaries.h"
 #include "sentinel/core/rules/quorum.h"
 
 namespace holdfast::sentinel {

@@ -1,10 +1,10 @@
-#include "sentinel/core/instance_fields.h"
+#include "sentinel/core/reports/instance_fields.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include "sentinel/core/peers/backing.h"
-#include "sentinel/core/trouble_view.h"
+#include "sentinel/core/reports/trouble_view.h"
 
 namespace holdfast::sentinel {
 

@@ -1,12 +1,12 @@
-#include "sentinel/core/group_view.h"
+#include "sentinel/core/reports/group_view.h"
 
 #include "sentinel/core/failover/strict_advice.h"
 #include "sentinel/core/links/pacing.h"
 #include "sentinel/core/monitored/roster.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/monitored/strict_keepers.h"
+#include "sentinel/core/reports/trouble_view.h"
 #include "sentinel/core/rules/adapter.h"
-#include "sentinel/core/trouble_view.h"
 
 namespace holdfast::sentinel {
 

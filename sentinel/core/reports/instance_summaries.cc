@@ -1,9 +1,9 @@
-#include "sentinel/core/instance_summaries.h"
+#include "sentinel/core/reports/instance_summaries.h"
 
-#include "sentinel/core/instance_fields.h"
+#include "sentinel/core/reports/instance_fields.h"
+#include "sentinel/core/reports/trouble_view.h"
 #include "sentinel/core/rules/adapter.h"
 #include "sentinel/core/rules/quorum.h"
-#include "sentinel/core/trouble_view.h"
 
 namespace holdfast::sentinel {
 

@@ -1,4 +1,4 @@
-#include "sentinel/core/group_report.h"
+#include "sentinel/core/reports/group_report.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "sentinel/core/trouble_view.h"
+#include "sentinel/core/reports/trouble_view.h"
 
 namespace holdfast::sentinel {
 
