@@ -28,7 +28,7 @@ add_custom_command(OUTPUT ${page_assets}
                    COMMAND ${CMAKE_COMMAND} -D FOLDER=${CMAKE_CURRENT_SOURCE_DIR}/page -D OUTPUT=${page_assets} -P
                            ${CMAKE_CURRENT_SOURCE_DIR}/page/embed.cmake
                    DEPENDS page/embed.cmake page/page.css page/page.js page/page.svg)
-holdfast_library(common/page GENERATED ${page_assets} DEPENDS common/base common/time common/metrics common/http)
+holdfast_library(common/page GENERATED ${page_assets} DEPENDS common/time common/metrics common/http)
 # session/ is a client without its socket, server/ has the connections, and handlers/ the commands of both binaries.
 holdfast_library(common/session DEPENDS common/base common/memory common/time common/resp common/access common/net)
 holdfast_library(common/server ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp

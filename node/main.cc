@@ -64,18 +64,6 @@ With "-", more directives are read from standard input.
   --sentinel               run as holdfast-sentinel
 )";
 
-std::string working_directory() {
-  char path[4096];
-  return ::getcwd(path, sizeof path) != nullptr ? path : ".";
-}
-
-// Into the folder of the data, where the start goes on. An error is whole.
-Result<> change_directory(node::NodeOptions& options) {
-  if (::chdir(options.dir.c_str()) != 0) return fail("Can't chdir to '{}': {}", options.dir, std::strerror(errno));
-  options.dir = working_directory();
-  return {};
-}
-
 void add_doubts(config::LoadReport& report, const node::NodeOptions& options, const config::Sources& sources,
                 const config::Registry& registry, FileSystem& fs) {
   config::add_password_warnings(report, options, registry, fs);
@@ -96,7 +84,7 @@ int check_config(node::NodeOptions& options, config::Registry& registry, const c
   const auto check = [&](const char* option, const Result<>& done) {
     if (!done) add({{option}, done.error().text});
   };
-  check("dir", change_directory(options));
+  check("dir", process::change_directory(options.dir));
   check("state-dir", config::check_state_directory(options, fs));
   if (auto role = node::RoleFile(fs, options).recall(); !role.warning.empty()) {
     report.warnings.push_back({.reason = std::move(role.warning)});
@@ -229,12 +217,12 @@ int main(int argc, char** argv) {
   std::vector<std::string> arguments(argv, argv + argc);
   const bool archives = arguments.size() > 1 && arguments[1] == "--archive";
   if (archives) arguments.erase(arguments.begin() + 1);
-  auto line = config::parse_command_line(arguments, working_directory());
+  auto line = config::parse_command_line(arguments, process::current_directory());
   if (!line) {
     fmt::print(stderr, "{}\n", line.error().text);
     return config::exit_code_for_mistake();
   }
-  if (archives && line->mode != config::Mode::version) return node::run_archiver(*line, working_directory());
+  if (archives && line->mode != config::Mode::version) return node::run_archiver(*line, process::current_directory());
   if (line->sentinel) {
     fmt::print(stderr, "{}\n", process::execute_beside("holdfast-sentinel", argc, argv).text);
     return 1;
@@ -266,7 +254,7 @@ int main(int argc, char** argv) {
     case config::Mode::print_config:
       break;
   }
-  auto sources = config::read_sources(*line, working_directory(), {}, registry, fs);
+  auto sources = config::read_sources(*line, process::current_directory(), {}, registry, fs);
   if (!sources) {
     fmt::print(stderr, "{}\n", sources.error().text);
     return config::exit_code_for_mistake();
@@ -290,7 +278,7 @@ int main(int argc, char** argv) {
     fmt::print(stderr, "{}", config::fatal_block(config::error_of(mistakes.front(), *sources, registry, fs)));
     return config::exit_code_for_mistake();
   }
-  auto prepared = change_directory(options);
+  auto prepared = process::change_directory(options.dir);
   if (prepared) prepared = config::prepare_state_directory(options, fs);
   if (!prepared) {
     fmt::print(stderr, "{}\n", prepared.error().text);

@@ -7,7 +7,6 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <cerrno>
-#include <climits>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
@@ -95,12 +94,6 @@ void print_version() {
   print(stdout,
         fmt::format("Redis server v={} sha={}:0 malloc=libc bits={} build={} (holdfast-sentinel {}){}\n", kRedisVersion,
                     build_commit(), sizeof(void*) * 8, build_commit(), holdfast_version(), build_label()));
-}
-
-std::string executable_path() {
-  char path[PATH_MAX];
-  const ssize_t length = ::readlink("/proc/self/exe", path, sizeof path);
-  return length > 0 ? std::string(path, static_cast<size_t>(length)) : "holdfast-sentinel";
 }
 
 // The whole configuration: the options, and the state that the `sentinel ...` lines hold.
@@ -201,8 +194,8 @@ void explain_proxy_directives(config::LoadReport& report) {
 // An error text if the file cannot be read.
 Result<> load(const config::CommandLine& line, FileSystem& fs, Configuration& configuration) {
   add_sentinel_rows(configuration.registry, configuration.options);
-  auto sources =
-      config::read_sources(line, current_directory(), {"sentinel", is_sentinel_directive}, configuration.registry, fs);
+  auto sources = config::read_sources(line, process::current_directory(), {"sentinel", is_sentinel_directive},
+                                      configuration.registry, fs);
   if (!sources) return std::unexpected(sources.error());
   configuration.sources = std::move(*sources);
   configuration.report = load_sentinel(configuration.sources, configuration.registry, configuration.options, fs);
@@ -249,7 +242,7 @@ SentinelServer::Options server_options(const Configuration& configuration, const
   result.links.keepalive_seconds = static_cast<int>(options.tcp_keepalive.count());
   result.http = http_options(options, encryption);
   const uint16_t shown_port = options.port != 0 ? options.port : options.tls_port;
-  result.facts = {RunId::random(random), shown_port,  executable_path(),
+  result.facts = {RunId::random(random), shown_port,  process::executable_path(),
                   config_file,           clock.now(), std::string(process::supervisor())};
   result.facts.announce_domain = options.announce_domain;
   result.seed = system_random();
@@ -478,7 +471,7 @@ int main_with(std::span<const std::string> arguments) {
   const bool as_proxy = std::erase(words, "--proxy") > 0 || program == "holdfast-proxy";
   if (as_proxy && words.size() > 1 && words[1] == "--reload") return proxy::run_reload(std::span(words).subspan(2));
   if (as_proxy && proxy::takes_over(arguments)) words.pop_back();
-  const auto line = config::parse_command_line(words, current_directory());
+  const auto line = config::parse_command_line(words, process::current_directory());
   if (!line) {
     print(stderr, line.error().text + "\n");
     return config::exit_code_for_mistake();

@@ -1,4 +1,5 @@
 #include "common/base/split_args.h"
+#include "common/base/text.h"
 
 namespace holdfast {
 
@@ -6,21 +7,13 @@ namespace {
 
 bool is_space(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
-int hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
-
 // Reads one character of a "..." word at line[at] (not the closing quote), moves `at` past it and returns it.
 char read_escaped(std::string_view line, size_t& at) {
   if (line[at] != '\\' || at + 1 >= line.size()) return line[at++];
   if (line[at + 1] == 'x' && at + 3 < line.size()) {
-    const int high = hex_digit(line[at + 2]), low = hex_digit(line[at + 3]);
-    if (high >= 0 && low >= 0) {
+    if (const auto byte = parse_hex_byte(line.substr(at + 2, 2))) {
       at += 4;
-      return static_cast<char>(high * 16 + low);
+      return *byte;
     }
   }
   const char c = line[at + 1];

@@ -90,6 +90,13 @@ std::optional<long double> parse_long_double(std::string_view text) {
 
 char* write_double(char* to, double value) { return write_double(to, value, double_format()); }
 
+std::optional<char> parse_hex_byte(std::string_view digits) {
+  uint8_t byte = 0;
+  const char* end = digits.data() + digits.size();
+  if (digits.size() != 2 || std::from_chars(digits.data(), end, byte, 16).ptr != end) return std::nullopt;
+  return static_cast<char>(byte);
+}
+
 std::string format_double(double value) {
   char buffer[kDoubleChars];
   return std::string(buffer, write_double(buffer, value));
@@ -179,6 +186,14 @@ bool match_class(std::string_view pattern, size_t& at, char c, bool ignore_case)
 }
 
 }  // namespace
+
+std::string_view info_value(std::string_view info, std::string_view field) {
+  for (const std::string_view line : split(info, '\n')) {
+    if (line.starts_with(field) && line.substr(field.size()).starts_with(':'))
+      return trim(line.substr(field.size() + 1));
+  }
+  return "";
+}
 
 bool glob_match(std::string_view pattern, std::string_view text, bool ignore_case) {
   // Iterative, with one point to backtrack to: a later star makes the choices of earlier ones final, so the cost is at

@@ -20,6 +20,9 @@ std::optional<uint64_t> parse_uint64(std::string_view text);
 std::optional<double> parse_double(std::string_view text);
 std::optional<long double> parse_long_double(std::string_view text);
 
+// Parses exactly two hexadecimal digits.
+std::optional<char> parse_hex_byte(std::string_view digits);
+
 // Formats a double as replies carry it, in the process's format (double_format.h). Writes "inf", "-inf" and "nan".
 std::string format_double(double value);
 // Writes the same text into a buffer of kDoubleChars bytes and returns its end.
@@ -34,6 +37,8 @@ std::string to_upper(std::string_view text);
 bool iequals(std::string_view a, std::string_view b);
 std::string_view trim(std::string_view text);
 std::vector<std::string_view> split(std::string_view text, char separator);
+// Returns the value of a field in a reply to INFO, or "". To read many fields, use metrics::InfoText.
+std::string_view info_value(std::string_view info, std::string_view field);
 
 // Matches Redis's glob patterns: * ? [abc] [^abc] [a-z] and backslash escapes. Takes time proportional to pattern
 // length times text length at most, so a hostile pattern cannot hang the executor.

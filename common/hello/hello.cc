@@ -13,16 +13,6 @@ std::string format_hello(const Hello& hello) {
                      hello.config_epoch);
 }
 
-namespace {
-
-std::optional<uint16_t> parse_port(std::string_view text) {
-  const auto value = parse_uint64(text);
-  if (!value || *value == 0 || *value > 65535) return std::nullopt;
-  return static_cast<uint16_t>(*value);
-}
-
-}  // namespace
-
 std::optional<Hello> parse_hello(std::string_view text) {
   constexpr size_t kMaxLength = 4096;  // far longer than any real message
   if (text.size() > kMaxLength) return std::nullopt;

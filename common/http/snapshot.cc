@@ -3,16 +3,10 @@
 #include <nlohmann/json.hpp>
 
 #include "common/base/assert.h"
+#include "common/base/text.h"
 
 namespace holdfast::http {
 namespace {
-
-int hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
 
 std::optional<std::string> percent_decode(std::string_view text, bool plus_is_space) {
   std::string result;
@@ -23,10 +17,9 @@ std::optional<std::string> percent_decode(std::string_view text, bool plus_is_sp
     } else if (text[i] != '%') {
       result += text[i];
     } else {
-      if (i + 2 >= text.size()) return std::nullopt;
-      const int high = hex_digit(text[i + 1]), low = hex_digit(text[i + 2]);
-      if (high < 0 || low < 0) return std::nullopt;
-      result += static_cast<char>(high * 16 + low);
+      const auto byte = parse_hex_byte(text.substr(i + 1, 2));
+      if (!byte) return std::nullopt;
+      result += *byte;
       i += 2;
     }
   }
@@ -91,11 +84,6 @@ void Snapshot::add_health_check(std::string path, Handler handler) {
 
 void Snapshot::add_live(std::string path, PartsHandler handler) {
   live_.paths.insert_or_assign(std::move(path), std::move(handler));
-}
-
-void Snapshot::add_live_prefix(std::string prefix, PartsHandler handler) {
-  HOLDFAST_ASSERT(prefix.ends_with('/'));
-  live_.prefixes.insert_or_assign(std::move(prefix), std::move(handler));
 }
 
 template <class H>

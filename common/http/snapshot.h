@@ -74,7 +74,6 @@ class Snapshot {
   // has changed in a later Snapshot. The same request must give parts of the same names. Nothing: there is no such page.
   using PartsHandler = std::function<std::optional<std::vector<Part>>(const Request&)>;
   void add_live(std::string path, PartsHandler handler);
-  void add_live_prefix(std::string prefix, PartsHandler handler);  // as add_prefix
 
   // Returns the response to a request; 404 if the path is unknown.
   Response answer(Request request) const;

@@ -24,8 +24,6 @@ namespace holdfast::log {
 
 namespace {
 
-constexpr std::array<std::string_view, 5> kNames = {"debug", "verbose", "notice", "warning", "nothing"};
-
 struct State {
   State();
   std::atomic<Level> level{Level::notice};
@@ -91,15 +89,6 @@ Line line_of(Level level, std::string_view message, int64_t unix_micros) {
 }
 
 }  // namespace
-
-std::optional<Level> parse_level(std::string_view name) {
-  for (size_t i = 0; i < kNames.size(); ++i) {
-    if (iequals(name, kNames[i])) return static_cast<Level>(i);
-  }
-  return std::nullopt;
-}
-
-std::string_view level_name(Level level) { return kNames[static_cast<size_t>(level)]; }
 
 void set_level(Level level) { state().level.store(level, std::memory_order_relaxed); }
 Level level() { return state().level.load(std::memory_order_relaxed); }

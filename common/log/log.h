@@ -8,7 +8,6 @@
 #include <fmt/format.h>
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -17,8 +16,6 @@
 namespace holdfast::log {
 
 enum class Level : uint8_t { debug, verbose, notice, warning, nothing };
-std::optional<Level> parse_level(std::string_view name);
-std::string_view level_name(Level level);
 
 void set_level(Level level);
 Level level();

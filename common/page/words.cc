@@ -59,11 +59,6 @@ std::string count_words(uint64_t count, std::string_view things) {
   return fmt::format("{} {}{}", count, things, count == 1 ? "" : "s");
 }
 
-std::string address_text(const Endpoint& address) {
-  const bool v6 = address.host.find(':') != std::string::npos;
-  return fmt::format(fmt::runtime(v6 ? "[{}]:{}" : "{}:{}"), address.host, address.port);
-}
-
 std::string url_text(std::string_view name) {
   std::string path;
   for (const char c : name) {

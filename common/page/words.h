@@ -1,10 +1,9 @@
-// Numbers, times and addresses as people read them. Pure.
+// Numbers and times as people read them. Pure.
 #pragma once
 
 #include <cstdint>
 #include <string>
 
-#include "common/base/endpoint.h"
 #include "common/page/html.h"
 #include "common/time/clock.h"
 
@@ -13,7 +12,6 @@ namespace holdfast::page {
 std::string size_words(uint64_t bytes);  // "512 B", "1.5 MB", "12 GB" (1 KB is 1024 B)
 std::string span_words(Nanos time);      // "0.4 ms", "0.74 s", "12 s", "3 min", "2 h 5 min", "3 days"
 std::string count_words(uint64_t count, std::string_view things);  // "1 replica", "2 replicas"
-std::string address_text(const Endpoint& address);                 // "127.0.0.1:6379", "[::1]:6379"
 std::string url_text(std::string_view name);                       // percent-encoded, for a path or a query
 
 // A moment. Without the script it is shown in UTC; the script shows it in the reader's time zone, or how long ago it was

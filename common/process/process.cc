@@ -13,11 +13,13 @@
 #include <array>
 #include <cerrno>
 #include <chrono>
+#include <climits>
 #include <cstddef>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <exception>
+#include <filesystem>
 #include <optional>
 #include <span>
 #include <vector>
@@ -245,11 +247,25 @@ void set_up_signals() {
 #endif
 }
 
+std::string executable_path() {
+  std::error_code ignored;
+  return std::filesystem::read_symlink("/proc/self/exe", ignored);
+}
+
+std::string current_directory() {
+  char path[PATH_MAX];
+  return ::getcwd(path, sizeof path) != nullptr ? path : ".";
+}
+
+Result<> change_directory(std::string& directory) {
+  if (::chdir(directory.c_str()) != 0) return fail("Can't chdir to '{}': {}", directory, std::strerror(errno));
+  directory = current_directory();
+  return {};
+}
+
 Error execute_beside(const std::string& name, int argc, char** argv) {
-  char self[4096];
-  const ssize_t length = ::readlink("/proc/self/exe", self, sizeof self);
-  if (length <= 0) return Error{"cannot find this executable", errno};
-  std::string path(self, static_cast<size_t>(length));
+  std::string path = executable_path();
+  if (path.empty()) return Error{"cannot find this executable", errno};
   path = path.substr(0, path.rfind('/') + 1) + name;
   std::vector<char*> arguments(argv, argv + argc);
   arguments[0] = path.data();

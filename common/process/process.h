@@ -48,6 +48,11 @@ void warn_of_development_build();
 // Ignores SIGPIPE and SIGHUP. A crash prints its location and the build, then ends the process by the signal.
 void set_up_signals();
 
+std::string executable_path();    // "" if it is unknown
+std::string current_directory();  // "." if it is unknown
+// Enters the directory of the `dir` option, and makes that path absolute. The error is Redis's message.
+Result<> change_directory(std::string& directory);
+
 // Replaces this process by the program `name` in the folder of this executable, with the arguments `argv` except
 // argv[0]. Returns only on failure.
 Error execute_beside(const std::string& name, int argc, char** argv);

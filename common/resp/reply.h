@@ -28,6 +28,13 @@ struct Reply {
   bool is_aggregate() const {
     return type == Type::array || type == Type::map || type == Type::set || type == Type::push;
   }
+  // Returns the text of a field in a map, or in the flat array that stands for one in RESP2; "" if it is missing.
+  std::string_view field(std::string_view name) const {
+    for (size_t i = 0; i + 1 < items.size(); i += 2) {
+      if (items[i].text == name) return items[i + 1].text;
+    }
+    return "";
+  }
 };
 
 // Returns an error reply without the request's words that it may repeat: "unknown command 'AUTH', with args ..." would

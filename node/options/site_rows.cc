@@ -64,7 +64,7 @@ std::vector<config::Option::Line> site_peer_lines(const SitePeers& peers) {
   std::vector<config::Option::Line> lines;
   for (const SitePeer& peer : peers) {
     lines.push_back({{peer.name}});
-    for (const Endpoint& address : peer.addresses) lines.back().words.push_back(format_site_address(address));
+    for (const Endpoint& address : peer.addresses) lines.back().words.push_back(address_text(address));
   }
   if (lines.empty()) lines.push_back({{""}});
   return lines;
@@ -150,11 +150,6 @@ std::vector<config::LateMistake> site_option_warnings(const SiteSettings& settin
   if (!settings.user.empty() && settings.password.empty() && settings.password_file.empty())
     return {{{"site-user"}, "site-user has no effect without site-password or site-password-file"}};
   return {};
-}
-
-std::string format_site_address(const Endpoint& address) {
-  if (address.host.contains(':')) return fmt::format("[{}]:{}", address.host, address.port);
-  return fmt::format("{}:{}", address.host, address.port);
 }
 
 }  // namespace holdfast::node

@@ -14,7 +14,5 @@ void add_site_rows(config::Registry& registry, SiteSettings& settings);
 std::vector<config::LateMistake> check_site_options(const NodeOptions& options);
 // Returns the settings that are valid, but probably not what the user meant.
 std::vector<config::LateMistake> site_option_warnings(const SiteSettings& settings);
-// Returns an address as site-peer takes it.
-std::string format_site_address(const Endpoint& address);
 
 }  // namespace holdfast::node

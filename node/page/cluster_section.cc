@@ -27,14 +27,14 @@ std::string_view health_words(Health health) {
 Html replica_item(const ClusterFacts::Replica& replica) {
   const std::string_view trouble = health_words(replica.health);
   const std::string words = trouble.empty() ? page::lag_words(replica.behind_bytes) : std::string(trouble);
-  return html("<li><b>{}</b> {}{}</li>", page::address_text(replica.address), words,
+  return html("<li><b>{}</b> {}{}</li>", address_text(replica.address), words,
               replica.next ? ", next to be promoted" : "");
 }
 
 Html shard_row(const ClusterFacts::Shard& shard) {
   const std::string_view trouble = health_words(shard.health);
   Html row = html("<tr><th scope=\"row\">{}</th><td>{}</td><td><b>{}</b>{}", shard.slots,
-                  page::count_words(shard.slot_count, "slot"), page::address_text(shard.primary),
+                  page::count_words(shard.slot_count, "slot"), address_text(shard.primary),
                   shard.of_this_node ? " (this node's shard)" : "");
   if (!trouble.empty()) row.add(" <span class=\"bad\">{}</span>", trouble);
   row.add("</td><td>");

@@ -81,7 +81,7 @@ Html links_section(const NodeFacts& facts, const InfoText& info, const NodeCondi
   if (condition.replicas.empty()) return shown.add("<p class=\"answer\">No replica is connected.</p></section>");
   shown.add("<ul class=\"others\">");
   for (const NodeCondition::Replica& replica : condition.replicas) {
-    shown.add("<li><b>{}</b> is {}.</li>", page::address_text(replica.address), page::lag_words(replica.behind_bytes));
+    shown.add("<li><b>{}</b> is {}.</li>", address_text(replica.address), page::lag_words(replica.behind_bytes));
   }
   return shown.add("</ul></section>");
 }

@@ -57,11 +57,6 @@ size_t ReplicaTable::observers() const {
       replicas_, [](const auto& item) { return item.second.attached() && item.second.observer; }));
 }
 
-size_t ReplicaTable::in_phase(ReplicaPhase phase) const {
-  return static_cast<size_t>(
-      std::ranges::count_if(replicas_, [phase](const auto& item) { return item.second.phase == phase; }));
-}
-
 bool ReplicaTable::any_needs_replies() const {
   return std::ranges::any_of(replicas_, [](const auto& item) {
     return item.second.holdfast && !item.second.proxy_reads && !item.second.observer;

@@ -90,7 +90,6 @@ class ReplicaTable {
 
   size_t attached() const;  // includes the observers
   size_t observers() const;
-  size_t in_phase(ReplicaPhase phase) const;
   // Returns whether a replica may keep the receipts of proxy links, but cannot reproduce reads, like version 0.4.0.
   bool any_needs_replies() const;
   OpenSlotReaders open_slot_readers() const;

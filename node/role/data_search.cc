@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/role/info_field.h"
+#include "common/base/text.h"
 
 namespace holdfast::node {
 
@@ -29,7 +29,7 @@ bool DataSearch::has_data(bool is_source, const std::optional<Identity>& identit
   // Redis forgets its replication IDs at a restart, and this node may have lost its state file as well.
   if (!identity || own.empty()) {
     const auto is_ours = [&](std::string_view field) {
-      const auto id = RunId::parse(info_field(info, field));
+      const auto id = RunId::parse(info_value(info, field));
       return id && own.has(*id);
     };
     return has_keys && (is_source || is_ours("master_replid") || is_ours("master_replid2"));
@@ -47,13 +47,13 @@ bool DataSearch::has_data(bool is_source, const std::optional<Identity>& identit
 }
 
 bool DataSearch::heard(const Endpoint& member, const std::optional<Identity>& identity, std::string_view info) {
-  const bool is_source = member == source_, loading = info_field(info, "loading") == "1";
+  const bool is_source = member == source_, loading = info_value(info, "loading") == "1";
   if (!loading && !has_data(is_source, identity, info)) return false;
   patience_ = kFailoverWait;
-  const std::string_view strict = info_field(info, "strict_state");
+  const std::string_view strict = info_value(info, "strict_state");
   if (loading || strict == "starting" || strict == "fenced") return false;
-  const bool is_primary = identity ? identity->role == Identity::Role::primary : info_field(info, "role") == "master";
-  return is_primary || (is_source && info_field(info, "master_link_status") == "up");
+  const bool is_primary = identity ? identity->role == Identity::Role::primary : info_value(info, "role") == "master";
+  return is_primary || (is_source && info_value(info, "master_link_status") == "up");
 }
 
 }  // namespace holdfast::node

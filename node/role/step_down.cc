@@ -4,7 +4,6 @@
 
 #include "common/base/ip_address.h"
 #include "common/base/text.h"
-#include "node/role/info_field.h"
 
 namespace holdfast::node {
 
@@ -61,8 +60,8 @@ Result<> StepDown::confirm(std::span<const resp::Reply> answers, const HistoryPo
   if (const std::string& role = answers[0].items[0].text; role != "master")
     return fail("it says that it is a {}", role);
   const std::string_view info = answers[1].text;
-  const auto switched_at = parse_int64(info_field(info, "second_repl_offset"));
-  if (info_field(info, "master_replid2") != own.id.view() || !switched_at) {
+  const auto switched_at = parse_int64(info_value(info, "second_repl_offset"));
+  if (info_value(info, "master_replid2") != own.id.view() || !switched_at) {
     return fail("its data does not descend from this node's");
   }
   // This is the offset of the first byte outside our history: at most the one after all that we have.

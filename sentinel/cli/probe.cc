@@ -97,7 +97,7 @@ Explanation explain(const Probe& probe, std::string_view password_file, const Pr
 }
 
 std::string status_failure(const Probe& probe) {
-  const std::string where = printable(page::address_text(probe.server.address));
+  const std::string where = printable(address_text(probe.server.address));
   const std::string& error = probe.detail;
   if (probe.fault == Fault::none) return where + " sent a reply that is not JSON";
   if (probe.fault == Fault::refused)

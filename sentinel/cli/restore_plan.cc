@@ -176,14 +176,6 @@ uint64_t evictions_between(std::string_view earlier, std::string_view later) {
       std::max<int64_t>(info_number(later, "evicted_keys") - info_number(earlier, "evicted_keys"), 0));
 }
 
-std::string_view info_value(std::string_view info, std::string_view field) {
-  for (const std::string_view line : split(info, '\n')) {
-    if (line.starts_with(field) && line.substr(field.size()).starts_with(':'))
-      return trim(line.substr(field.size() + 1));
-  }
-  return "";
-}
-
 std::vector<int> databases_in(std::string_view info) {
   std::vector<int> databases;
   for (const std::string_view line : split(info, '\n')) {

@@ -75,8 +75,6 @@ Result<> check_host_memory(uint64_t available, uint64_t total, int64_t member_gr
 // Returns how many keys a server has evicted between two replies to INFO, or 0 if they are from different processes.
 uint64_t evictions_between(std::string_view earlier, std::string_view later);
 
-// Returns the value of a field in a reply to INFO, or "".
-std::string_view info_value(std::string_view info, std::string_view field);
 // Returns the databases that a reply to INFO lists.
 std::vector<int> databases_in(std::string_view info);
 uint64_t keys_in(std::string_view info);  // of all databases

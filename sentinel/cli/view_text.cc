@@ -168,7 +168,7 @@ std::string many_groups_text(const Json& groups, const StatusView& view) {
 }
 
 std::string failover_text(const FailoverRecord& record, const StatusView& view) {
-  const auto address = [](const Endpoint& node) { return printable(page::address_text(node)); };
+  const auto address = [](const Endpoint& node) { return printable(address_text(node)); };
   std::string text =
       fmt::format("{}  {}  {}", local_time_text(record.started_unix_ms), group_label(record.primary, view),
                   record.from.port == 0 ? "no primary" : address(record.from));

@@ -7,7 +7,8 @@
 namespace holdfast::sentinel {
 namespace {
 
-std::string address_text(const Endpoint& endpoint) { return endpoint.host + ":" + std::to_string(endpoint.port); }
+// Unlike address_text(), a label has no brackets around an IPv6 address.
+std::string address_label(const Endpoint& endpoint) { return endpoint.host + ":" + std::to_string(endpoint.port); }
 
 std::string_view kind_text(InstanceFacts::Kind kind) {
   switch (kind) {
@@ -22,7 +23,7 @@ std::string_view kind_text(InstanceFacts::Kind kind) {
 }
 
 void add_redis_primary(metrics::MetricSet& set, const MonitoredPrimaryFacts& primary) {
-  const metrics::Labels labels = {{"master_name", primary.name}, {"master_address", address_text(primary.address)}};
+  const metrics::Labels labels = {{"master_name", primary.name}, {"master_address", address_label(primary.address)}};
   metrics::Labels status = labels;
   status.emplace_back("master_status", primary.status);
   set.gauge("redis_sentinel_master_status", "Master status on Sentinel", primary.status == "ok" ? 1 : 0,
@@ -63,7 +64,7 @@ void add_trouble_metrics(metrics::MetricSet& set, const NodeTroubles& troubles, 
 
 // These series exist only while their trouble lasts.
 void add_trouble_causes(metrics::MetricSet& set, const std::string& group, const InstanceFacts& node) {
-  const std::string address = address_text(node.address);
+  const std::string address = address_label(node.address);
   if (const auto& sick = node.troubles.sick) {
     const std::string cause(name_of(sick->sickness.cause));
     set.gauge("holdfast_sick_write_wait_seconds", "How long a sick node's writes wait, by what they wait for.",
@@ -79,7 +80,7 @@ void add_trouble_causes(metrics::MetricSet& set, const std::string& group, const
 void add_instances(metrics::MetricSet& set, const MonitoredPrimaryFacts& primary) {
   for (const InstanceFacts& instance : primary.instances) {
     const metrics::Labels labels = {{"master_name", primary.name},
-                                    {"instance_address", address_text(instance.address)},
+                                    {"instance_address", address_label(instance.address)},
                                     {"kind", std::string(kind_text(instance.kind))}};
     set.gauge("holdfast_instance_up", "1 if this sentinel can reach the instance.", instance.up ? 1 : 0, labels);
     if (instance.kind != InstanceFacts::Kind::sentinel) {

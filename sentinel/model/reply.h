@@ -24,7 +24,6 @@ struct Reply {
   static Reply array(std::vector<Reply> elements) { return {Type::array, {}, 0, std::move(elements)}; }
 
   bool is_error() const { return type == Type::error; }
-  bool is_ok() const { return type == Type::status && text == "OK"; }
 };
 
 }  // namespace holdfast::sentinel

@@ -106,7 +106,7 @@ Html picture_section(const MonitoredPrimaryFacts& group, const GroupStatus& stat
 Html awaited_lines(const AwaitedFacts& awaited, const std::string& group) {
   Html shown =
       html("<p class=\"answer bad\">The failover has been waiting for <b>{}</b>, which has newer data, {}.</p><p>",
-           page::address_text(awaited.holder), page::time_since(awaited.since_unix_ms));
+           address_text(awaited.holder), page::time_since(awaited.since_unix_ms));
   shown.add("{}. ", lack_phrase(awaited));
   if (awaited.until_unix_ms) {
     shown.add("It will be promoted at {}. To promote it now, run <code>SENTINEL FAILOVER {}</code>.</p>",

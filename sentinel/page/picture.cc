@@ -81,7 +81,7 @@ std::string state_of(const InstanceFacts& instance) {
 
 std::string name_of_sentinel(const InstanceFacts& sentinel, const GroupStatus& status) {
   const std::string name = status.name_at(sentinel.address);
-  return name == page::address_text(sentinel.address) ? name : "The sentinel of " + name;
+  return name == address_text(sentinel.address) ? name : "The sentinel of " + name;
 }
 
 Html box_of(const Box& box, int x, const GroupStatus& status) {
@@ -95,7 +95,7 @@ Html box_of(const Box& box, int x, const GroupStatus& status) {
                     : sentinel ? "watcher"
                                : "replica",
                     well ? "" : " gone", slow ? " slow" : "");
-  if (box.instance != nullptr) drawn.add("<title>{}</title>", page::address_text(box.instance->address));
+  if (box.instance != nullptr) drawn.add("<title>{}</title>", address_text(box.instance->address));
   drawn.add("<rect x=\"{}\" y=\"{}\" width=\"{}\" height=\"{}\" rx=\"{}\"/>", x, top, kBoxWidth, kBoxHeight,
             sentinel ? kBoxHeight / 2 : 5);
   drawn.add("<text x=\"{}\" y=\"{}\" class=\"name\">{}</text>", middle, box.y - 3,

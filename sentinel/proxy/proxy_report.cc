@@ -41,7 +41,7 @@ page::Html state_section(const ProxyFacts& facts) {
   const std::string_view state = facts.serving    ? "is connected"
                                  : facts.given_up ? "has no primary"
                                                   : "holds its clients";
-  std::string where = facts.primary ? fmt::format("The primary is {}.", page::address_text(*facts.primary))
+  std::string where = facts.primary ? fmt::format("The primary is {}.", address_text(*facts.primary))
                                     : "No sentinel has named a primary yet.";
   if (!facts.serving && !facts.problem.empty()) where += fmt::format(" The proxy cannot use it: {}.", facts.problem);
   return html(

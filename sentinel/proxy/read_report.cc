@@ -42,8 +42,8 @@ page::Html read_section(const ReadFacts& facts) {
   for (const ReadFacts::Node& node : facts.nodes) {
     std::string state(name_of(node.standing));
     std::ranges::replace(state, '_', ' ');
-    nodes.add("<li>{}{}: {}, {}</li>", page::address_text(node.address), node.zone.empty() ? "" : " in " + node.zone,
-              state, page::count_words(node.clients, "client"));
+    nodes.add("<li>{}{}: {}, {}</li>", address_text(node.address), node.zone.empty() ? "" : " in " + node.zone, state,
+              page::count_words(node.clients, "client"));
   }
   return page::html("<section><h2>Read port</h2><ul>{}</ul><p>Clients waiting for a node: {}</p></section>", nodes,
                     facts.held);

@@ -2,10 +2,6 @@
 
 #include <unistd.h>
 
-#include <cerrno>
-#include <climits>
-#include <cstring>
-
 #include "common/base/text.h"
 #include "common/config/exit_code.h"
 #include "common/config/listening.h"
@@ -22,12 +18,6 @@ namespace {
 
 constexpr std::string_view kDefaultPidFile = "/var/run/redis.pid";
 
-Result<> change_directory(config::ServerOptions& options) {
-  if (::chdir(options.dir.c_str()) != 0) return fail("Can't chdir to '{}': {}", options.dir, std::strerror(errno));
-  options.dir = current_directory();
-  return {};
-}
-
 }  // namespace
 
 void print(std::FILE* to, std::string_view text) { std::fwrite(text.data(), 1, text.size(), to); }
@@ -42,18 +32,13 @@ int refuse_mistake(std::string_view reason) {
   return config::exit_code_for_mistake();
 }
 
-std::string current_directory() {
-  char path[PATH_MAX];
-  return ::getcwd(path, sizeof path) == nullptr ? "/" : path;
-}
-
 config::LoadReport check_start(config::ServerOptions& options, const config::Sources& sources,
                                const config::Registry& registry, FileSystem& fs) {
   config::LoadReport found;
   const auto add = [&](const config::LateMistake& mistake) {
     found.errors.push_back(config::error_of(mistake, sources, registry, fs));
   };
-  if (const auto changed = change_directory(options); !changed) add({{"dir"}, changed.error().text});
+  if (const auto changed = process::change_directory(options.dir); !changed) add({{"dir"}, changed.error().text});
   if (const auto usable = config::check_state_directory(options, fs); !usable)
     add({{"state-dir"}, usable.error().text});
   found.add(tls::check(options, sources, registry, fs));
@@ -64,7 +49,7 @@ config::LoadReport check_start(config::ServerOptions& options, const config::Sou
 
 bool prepare_process(config::ServerOptions& options, const config::Sources& sources, const config::Registry& registry,
                      FileSystem& fs) {
-  if (auto changed = change_directory(options); !changed) return refuse(changed.error().text), false;
+  if (auto changed = process::change_directory(options.dir); !changed) return refuse(changed.error().text), false;
   if (auto made = config::prepare_state_directory(options, fs); !made) return refuse(made.error().text), false;
   if (const auto checked = tls::check(options, sources, registry, fs); !checked.ok()) {
     print(stderr, config::fatal_block(checked.errors.front()));

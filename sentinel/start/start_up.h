@@ -18,8 +18,6 @@ void print(std::FILE* to, std::string_view text);
 int refuse(std::string_view reason);
 int refuse_mistake(std::string_view reason);
 
-std::string current_directory();
-
 // For --check-config: changes into `dir`, and returns what a start would refuse of the directory, TLS, log and ports.
 config::LoadReport check_start(config::ServerOptions& options, const config::Sources& sources,
                                const config::Registry& registry, FileSystem& fs);

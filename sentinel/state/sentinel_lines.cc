@@ -41,12 +41,6 @@ std::string without_brackets(const std::string& host) {
   return inside.contains(':') && is_ip_address(inside) ? inside : host;
 }
 
-std::optional<uint16_t> parse_port(const std::string& text) {
-  const auto value = parse_number(text);
-  if (!value || *value < 1 || *value > 65535) return std::nullopt;
-  return static_cast<uint16_t>(*value);
-}
-
 Problem set_yes_no(bool& field, const std::string& value, const char* problem) {
   if (iequals(value, "yes")) {
     field = true;
@@ -105,7 +99,7 @@ const std::map<std::string, GlobalRow, std::less<>>& global_rows() {
       {"announce-port",
        {1,
         [](PersistentState& state, const LineWords& words) -> Problem {
-          const auto port = parse_port(words[1]);
+          const auto port = parse_port(digits_of(words[1]));
           if (!port && words[1] != "0") return "Invalid port number.";
           state.globals.announce_port = port.value_or(0);
           return std::nullopt;
@@ -158,7 +152,7 @@ struct PrimaryRow {
 };
 
 Problem read_known_replica(PersistentPrimary& primary, const LineWords& words) {
-  const auto port = parse_port(words[3]);
+  const auto port = parse_port(digits_of(words[3]));
   if (!port || words[2].empty()) return "Wrong hostname or port for replica.";
   const Endpoint address{without_brackets(words[2]), *port};
   if (std::find(primary.replicas.begin(), primary.replicas.end(), address) == primary.replicas.end()) {
@@ -168,7 +162,7 @@ Problem read_known_replica(PersistentPrimary& primary, const LineWords& words) {
 }
 
 Problem read_known_sentinel(PersistentPrimary& primary, const LineWords& words) {
-  const auto port = parse_port(words[3]);
+  const auto port = parse_port(digits_of(words[3]));
   if (!port || words[2].empty()) return "Wrong hostname or port for sentinel.";
   if (words.size() < 5) return std::nullopt;    // an old form without the id: it is found again by its hello
   const auto id = parse_sentinel_id(words[4]);  // which why_unusable() has looked at
@@ -272,7 +266,7 @@ Problem read_monitor(PersistentState& state, const LineWords& words) {
   for (const PersistentPrimary& known : state.primaries) {
     if (known.name == words[1]) return "Duplicate master name.";
   }
-  const auto port = host == no_primary().host && words[3] == "0" ? no_primary().port : parse_port(words[3]);
+  const auto port = host == no_primary().host && words[3] == "0" ? no_primary().port : parse_port(digits_of(words[3]));
   if (!port) return "Invalid port number.";
   if (words[1].empty() || words[1].find(',') != std::string::npos) return "Invalid master name.";
   PersistentPrimary primary;

@@ -105,7 +105,7 @@ std::string GroupStatus::name_at(const Endpoint& address) const {
     if ((member.node && member.node->address == address) || (member.sentinel && member.sentinel->address == address))
       return member.name;
   }
-  return page::address_text(address);
+  return address_text(address);
 }
 
 GroupStatus status_of(const MonitoredPrimaryFacts& group, int64_t now_unix_ms) {
@@ -124,7 +124,7 @@ void name_members(PrimaryChange& change, const GroupReport& report) {
     if (node->address.port == 0) continue;
     const auto seat =
         std::ranges::find_if(seats, [&](const Seat& each) { return each.node && each.node->address == node->address; });
-    node->member = seat != seats.end() ? seat->name : page::address_text(node->address);
+    node->member = seat != seats.end() ? seat->name : address_text(node->address);
   }
 }
 

@@ -26,7 +26,7 @@ struct Subject {
 
   // Returns "the node on db3", or "the node at 10.0.0.3:6379" if the seat is named after the process.
   std::string title() const {
-    const std::string address = page::address_text(process.address);
+    const std::string address = address_text(process.address);
     return seat.name == address || seat.name != seat.host ? fmt::format("the {} at {}", part, address)
                                                           : fmt::format("the {} on {}", part, seat.name);
   }
@@ -375,7 +375,7 @@ void describe_node(MemberRow& row, const Subject& s) {
     row.lag_bytes = instance->lag_bytes;
   if (row.condition != nullptr && row.condition->http_port != 0) {
     row.page_url = fmt::format("{}://{}/", row.condition->http_tls ? "https" : "http",
-                               page::address_text({s.seat.host, row.condition->http_port}));
+                               address_text({s.seat.host, row.condition->http_port}));
   }
 }
 

@@ -181,10 +181,9 @@ RefusalPhrase refusal_phrase(std::string_view refusal) {
 }
 
 std::string lack_phrase(const AwaitedFacts& awaited) {
-  return fmt::format("{} is missing {}, written within {}; it has {}, while {} had {}",
-                     page::address_text(awaited.next), awaited.bytes ? page::size_words(*awaited.bytes) : "data",
-                     page::span_words(awaited.time), page::count_words(awaited.keys, "key"),
-                     page::address_text(awaited.holder), awaited.newest_keys);
+  return fmt::format("{} is missing {}, written within {}; it has {}, while {} had {}", address_text(awaited.next),
+                     awaited.bytes ? page::size_words(*awaited.bytes) : "data", page::span_words(awaited.time),
+                     page::count_words(awaited.keys, "key"), address_text(awaited.holder), awaited.newest_keys);
 }
 
 }  // namespace holdfast::sentinel

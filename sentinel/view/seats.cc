@@ -67,7 +67,7 @@ std::vector<Seat> listed_seats(const GroupReport& report) {
   for (const ListedMember& entry : report.listed) {
     const MemberName& name = entry.name;
     const auto on_host = std::ranges::count(report.listed, name.host, [](const auto& each) { return each.name.host; });
-    const std::string label = on_host > 1 ? page::address_text({name.host, name.node_port}) : name.host;
+    const std::string label = on_host > 1 ? address_text({name.host, name.node_port}) : name.host;
     if (entry.addresses.empty()) {
       seats.push_back({.name = label,
                        .host = name.host,
@@ -123,7 +123,7 @@ size_t count_of(std::span<const Seat> seats, Part part) {
 }
 
 void add_seat(std::vector<Seat>& seats, Part part, const Contact& contact) {
-  Seat& seat = seats.emplace_back(Seat{.name = page::address_text(contact.shown), .host = contact.shown.host});
+  Seat& seat = seats.emplace_back(Seat{.name = address_text(contact.shown), .host = contact.shown.host});
   seat.*part = {contact.shown, &contact};
 }
 
@@ -194,7 +194,7 @@ std::vector<Seat> classic_seats(const GroupReport& report) {
   std::ranges::sort(seats, {}, [](const Seat& seat) { return seat.node->address; });
   const Endpoint& own = report.own_address;
   const size_t nodes = seats.size();
-  seats.push_back({.name = own.host.empty() ? "this sentinel" : page::address_text(own),
+  seats.push_back({.name = own.host.empty() ? "this sentinel" : address_text(own),
                    .host = own.host,
                    .sentinel = Seat::Process{own},
                    .has_this_sentinel = true});

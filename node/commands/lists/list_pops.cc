@@ -159,31 +159,11 @@ bool read_list_pop(Call& call, size_t first, ListPopQuery& query) {
   return true;
 }
 
-struct FirstList {
-  std::optional<std::string_view> key;
-  bool answered = false;
-};
-
-// Finds the first key that holds a list. Sets `answered`, after replying WRONGTYPE, if a key before it has another
-// type. A woken client gets elements of the key that woke it only: others may wait for the rest.
-FirstList first_list(Call& call, std::span<const std::string_view> keys) {
-  for (const std::string_view key : keys) {
-    if (call.woken && key != call.woken_by) continue;
-    const Entry* entry = call.keys.find(call.db(), key);
-    if (entry == nullptr) continue;
-    if (entry->type() == ValueType::list) return {key};
-    if (call.woken) continue;
-    call.reply.error(kWrongType);
-    return {std::nullopt, true};
-  }
-  return {};
-}
-
 // Pops from the first key that holds a list, replies [key, elements], and propagates an LPOP or RPOP. Returns false if
 // no key holds one. Replies WRONGTYPE for a key of another type; a woken client (call.woken) skips it.
 bool pop_first(Call& call, const ListPopQuery& query) {
-  const FirstList first = first_list(call, query.keys);
-  if (!first.key) return first.answered;
+  const PopSource first = find_pop_source(call, query.keys, ValueType::list);
+  if (!first.key) return first.wrong;
   const auto found = find_object<ListObject>(call, *first.key);
   const size_t most = std::min(query.count, found.object->size());
   call.reply.array(2);
@@ -206,8 +186,8 @@ void pop_blocking(Call& call, ListEnd end) {
   const auto keys = call.args.subspan(1, call.argc() - 2);
   const auto timeout = read_timeout(call, call.args.back());
   if (!timeout) return;
-  const FirstList first = first_list(call, keys);
-  if (first.answered) return;
+  const PopSource first = find_pop_source(call, keys, ValueType::list);
+  if (first.wrong) return;
   if (!first.key)
     return call.node.blocking().block(call, keys, *timeout, BlockedReply::null_array, {.type = ValueType::list});
   call.reply.array(2);
@@ -220,8 +200,8 @@ void move_blocking(Call& call, ListEnd from, ListEnd to, std::string_view timeou
   const auto timeout = read_timeout(call, timeout_text);
   if (!timeout) return;
   const auto keys = call.args.subspan(1, 1);
-  const FirstList first = first_list(call, keys);
-  if (first.answered) return;
+  const PopSource first = find_pop_source(call, keys, ValueType::list);
+  if (first.wrong) return;
   if (!first.key)
     return call.node.blocking().block(call, keys, *timeout, BlockedReply::null, {.type = ValueType::list});
   if (!move_element(call, call.args[1], call.args[2], from, to)) return;

@@ -81,36 +81,16 @@ void pop_some(Call& call, Where where) {
   pop(call, call.args[1], where, count, counted && call.reply.protocol() == 3 ? PopReply::pairs : PopReply::flat);
 }
 
-struct Source {
-  std::string_view key;
-  bool found = false, wrong = false;
-};
-
-// Finds the first key that has elements. Sets `wrong`, after replying WRONGTYPE, if a key before it has another type. A
-// woken client gets elements of the key that woke it only: others may wait for the rest.
-Source find_source(Call& call, std::span<const std::string_view> keys) {
-  for (const std::string_view key : keys) {
-    if (call.woken && key != call.woken_by) continue;
-    const Entry* entry = call.keys.find(call.db(), key);
-    if (entry == nullptr) continue;
-    if (entry->type() == ValueType::zset) return {key, true, false};
-    if (call.woken) continue;
-    call.reply.error(kWrongType);
-    return {key, false, true};
-  }
-  return {};
-}
-
 void pop_or_wait(Call& call, Where where) {
   const auto timeout = read_timeout(call, call.args.back());
   if (!timeout) return;
   const auto keys = call.args.subspan(1, call.argc() - 2);
-  const Source source = find_source(call, keys);
+  const PopSource source = find_pop_source(call, keys, ValueType::zset);
   if (source.wrong) return;
-  if (!source.found)
+  if (!source.key)
     return call.node.blocking().block(call, keys, *timeout, BlockedReply::null_array, {.type = ValueType::zset});
-  pop(call, source.key, where, 1, PopReply::named);
-  call.rewrite({pop_command(where), source.key});
+  pop(call, *source.key, where, 1, PopReply::named);
+  call.rewrite({pop_command(where), *source.key});
 }
 
 // The arguments of ZMPOP and BZMPOP: numkeys key [key ...] MIN|MAX [COUNT count].
@@ -150,13 +130,13 @@ std::optional<MultiPop> read_multi_pop(Call& call, size_t at) {
 
 // Returns true after replying elements or an error.
 bool pop_multi(Call& call, const MultiPop& request) {
-  const Source source = find_source(call, request.keys);
+  const PopSource source = find_pop_source(call, request.keys, ValueType::zset);
   if (source.wrong) return true;
-  if (!source.found) return false;
-  const size_t size = find_object<ZsetObject>(call, source.key).object->size();
+  if (!source.key) return false;
+  const size_t size = find_object<ZsetObject>(call, *source.key).object->size();
   const std::string count = fmt::format_int(std::min(request.count, size)).str();
-  pop(call, source.key, request.where, request.count, PopReply::named_pairs);
-  call.rewrite({pop_command(request.where), source.key, count});
+  pop(call, *source.key, request.where, request.count, PopReply::named_pairs);
+  call.rewrite({pop_command(request.where), *source.key, count});
   return true;
 }
 

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "node/collections/list_object.h"
@@ -51,6 +52,15 @@ template <class Type>
 Found<Type> find_object(Call& call, std::string_view key) {
   return typed<Type>(call, call.keys.find(call.db(), key));
 }
+
+struct PopSource {
+  std::optional<std::string_view> key;
+  bool wrong = false;  // WRONGTYPE has been answered
+};
+
+// Finds the first key of this type for a pop, unless a key before it has another type. A woken client gets elements only
+// of the key that woke it, because other clients may wait for the rest.
+PopSource find_pop_source(Call& call, std::span<const std::string_view> keys, ValueType type);
 
 enum class IfAbsent : uint8_t { leave, create };
 

@@ -12,17 +12,8 @@ namespace {
 constexpr Seconds kSurveyTimeout{5};
 constexpr Millis kReconnectPause{500};
 
-std::string_view field_in(const resp::Reply& fields, std::string_view name) {
-  for (size_t i = 0; i + 1 < fields.items.size(); i += 2) {
-    if (fields.items[i].text == name) return fields.items[i + 1].text;
-  }
-  return "";
-}
-
 std::optional<Endpoint> endpoint_in(const resp::Reply& fields) {
-  const uint64_t port = parse_uint64(field_in(fields, "port")).value_or(0);
-  if (port == 0 || port > UINT16_MAX) return std::nullopt;
-  return Endpoint{std::string(field_in(fields, "ip")), static_cast<uint16_t>(port)};
+  return parse_endpoint(fields.field("ip"), fields.field("port"));
 }
 
 }  // namespace
@@ -93,7 +84,7 @@ void GroupSurvey::take_view(const Endpoint& sentinel, Peer& peer, std::span<cons
   const auto primary = endpoint_in(replies[0]);
   peer.state = primary ? fmt::format("names the primary {}:{}", primary->host, primary->port) : "knows no primary";
   if (!primary) return;
-  View view{parse_uint64(field_in(replies[0], "config-epoch")).value_or(0), {*primary}, clock_.now()};
+  View view{parse_uint64(replies[0].field("config-epoch")).value_or(0), {*primary}, clock_.now()};
   for (const resp::Reply& replica : replies[1].items) {
     if (const auto address = endpoint_in(replica)) view.nodes.push_back(*address);
   }

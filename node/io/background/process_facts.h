@@ -27,7 +27,6 @@ process::MemoryLimit reread_system_memory();
 // Returns what else counts toward that limit. It is zero without cgroup v2, and nullopt if it cannot be read now.
 std::optional<process::KernelMemory> kernel_memory_facts();
 std::string system_name();           // "Linux 6.1.0-18-amd64 x86_64"
-std::string executable_path();       // of this process
 std::string allocator_statistics();  // jemalloc's report, for people to read
 // Reads a numeric jemalloc control, and sets it if `value` is given. Returns nullopt if no such control exists.
 std::optional<int64_t> allocator_control(const std::string& name, std::optional<int64_t> value);

@@ -124,7 +124,7 @@ ProcessFacts ProcessDriver::facts() const {
   facts.pid = ::getpid();
   facts.run_id = run_id_;
   facts.tcp_port = options_.port != 0 ? options_.port : options_.tls_port;
-  facts.executable = executable_path();
+  facts.executable = process::executable_path();
   facts.config_file = config_file_;
   facts.supervised = process::supervisor();
   facts.system = system_name();

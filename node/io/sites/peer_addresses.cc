@@ -33,7 +33,7 @@ std::string PeerAddresses::problems() const {
   std::string text;
   for (size_t i = 0; i < addresses_.size(); ++i) {
     if (problems_[i].empty()) continue;
-    text += fmt::format("{}{}: {}", text.empty() ? "" : "; ", format_site_address(addresses_[i]), problems_[i]);
+    text += fmt::format("{}{}: {}", text.empty() ? "" : "; ", address_text(addresses_[i]), problems_[i]);
   }
   return text;
 }

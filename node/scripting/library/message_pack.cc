@@ -20,11 +20,7 @@ constexpr int kMaxDepthWritten = 16;
 
 template <std::unsigned_integral Number>
 Number big_endian(Number number) {
-  if constexpr (sizeof number > 1 && std::endian::native == std::endian::little) {
-    Number swapped = 0;
-    for (size_t i = 0; i < sizeof number; ++i) swapped = static_cast<Number>(swapped << 8 | (number >> (8 * i) & 0xff));
-    return swapped;
-  }
+  if constexpr (std::endian::native == std::endian::little) return std::byteswap(number);
   return number;
 }
 

@@ -13,14 +13,6 @@ namespace {
 // The temporary node has a live value under this name for an instant. RESTORE would fail if an archived key had it.
 constexpr std::string_view kComparedKey = "holdfast-restore:compared:5c1f0e7ab3d94862";
 
-// FUNCTION LIST describes a library by alternating names and values.
-std::string library_field(const resp::Reply& library, std::string_view name) {
-  for (size_t i = 0; i + 1 < library.items.size(); i += 2) {
-    if (library.items[i].text == name) return library.items[i + 1].text;
-  }
-  return "";
-}
-
 }  // namespace
 
 Result<> KeyCopier::run(ProgressLine& progress, uint64_t expected) {
@@ -215,11 +207,11 @@ Result<> KeyCopier::copy_libraries() {
   if (!listed) return std::unexpected(listed.error());
   if (listed->front().is_error()) return target_.refusal("FUNCTION LIST", listed->front().text);
   std::set<std::string> live;
-  for (const resp::Reply& library : listed->front().items) live.insert(library_field(library, "library_name"));
+  for (const resp::Reply& library : listed->front().items) live.insert(std::string(library.field("library_name")));
   // A library's name is part of its code, so it cannot get a suffix.
   const bool replaces = settings_.conflict == OnConflict::replace;
   for (const resp::Reply& library : archived->items) {
-    const std::string name = library_field(library, "library_name"), code = library_field(library, "library_code");
+    const std::string name(library.field("library_name")), code(library.field("library_code"));
     const KeyFate planned = !live.contains(name) ? KeyFate::create : replaces ? KeyFate::replace : KeyFate::keep;
     if (settings_.writes && is_written(planned)) {
       const auto loaded = target_.exchange(replaces ? CommandBatch({"FUNCTION", "LOAD", "REPLACE", code})

@@ -218,7 +218,7 @@ std::unexpected<Error> RestoreTarget::refusal(std::string_view subject, std::str
 }
 
 std::string RestoreTarget::title() const {
-  const std::string address = page::address_text(server_.address);
+  const std::string address = address_text(server_.address);
   return printable(server_.member.empty() ? address : fmt::format("{} at {}", server_.member, address));
 }
 

@@ -68,11 +68,6 @@ std::string_view name_of(FailoverState state) {
   return "unknown";
 }
 
-std::string address_text(const Endpoint& address) {
-  if (address.host.find(':') != std::string::npos) return fmt::format("[{}]:{}", address.host, address.port);
-  return fmt::format("{}:{}", address.host, address.port);
-}
-
 bool MonitoredPrimary::catching_up(Instant now) const {
   return now < catch_up_until &&
          std::any_of(peers.begin(), peers.end(), [](const auto& peer) { return peer.second.catching_up; });

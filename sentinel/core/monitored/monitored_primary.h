@@ -189,7 +189,4 @@ struct MonitoredPrimary {
   std::optional<Lack> lack_by_marks(const Node& replica, const Timings& timings) const;
 };
 
-// Returns what a replica is called in events: "127.0.0.1:6380", "[::1]:6380".
-std::string address_text(const Endpoint& address);
-
 }  // namespace holdfast::sentinel

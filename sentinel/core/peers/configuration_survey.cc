@@ -23,9 +23,7 @@ std::string_view field_of(const Reply& reply, std::string_view name) { return fi
 
 std::optional<Endpoint> address_in(const Reply& reply) {
   if (reply.type != Reply::Type::array || reply.elements.size() != 2) return std::nullopt;
-  const auto port = parse_uint64(reply.elements[1].text);
-  if (reply.elements[0].text.empty() || !port || *port == 0 || *port > 65535) return std::nullopt;
-  return Endpoint{reply.elements[0].text, static_cast<uint16_t>(*port)};
+  return parse_endpoint(reply.elements[0].text, reply.elements[1].text);
 }
 
 }  // namespace

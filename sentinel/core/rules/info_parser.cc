@@ -10,12 +10,6 @@ namespace holdfast::sentinel {
 
 namespace {
 
-std::optional<uint16_t> parse_port(std::string_view text) {
-  const auto value = parse_uint64(text);
-  if (!value || *value == 0 || *value > 65535) return std::nullopt;
-  return static_cast<uint16_t>(*value);
-}
-
 // "ip=10.0.0.1,port=6380,state=online,offset=14,lag=0", or before 2.8 "10.0.0.1,6380,online".
 std::optional<Endpoint> parse_replica(std::string_view value, bool encrypted) {
   const auto fields = split(value, ',');

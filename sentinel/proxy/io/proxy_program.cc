@@ -163,7 +163,7 @@ int run_reload(std::span<const std::string> operands) {
 bool takes_over(std::span<const std::string> arguments) { return arguments.back() == Launcher::kFlag; }
 
 int start(const config::CommandLine& line, std::span<const std::string> arguments) {
-  const Invocation invocation{line, Launcher(arguments, current_directory()),
+  const Invocation invocation{line, Launcher(arguments, process::current_directory()),
                               takes_over(arguments) ? std::make_unique<Predecessor>() : nullptr};
   Predecessor* predecessor = invocation.predecessor.get();
   PosixFileSystem fs;
@@ -174,7 +174,7 @@ int start(const config::CommandLine& line, std::span<const std::string> argument
   // In a small container, the default would let one large reply get the proxy killed.
   constexpr uint64_t kLeastMemory = 1 << 20;
   options.max_memory = std::clamp(process::memory_limit(fs).bytes / 2, kLeastMemory, options.max_memory);
-  const auto sources = config::read_sources(line, current_directory(), {.program = "proxy"}, registry, fs);
+  const auto sources = config::read_sources(line, process::current_directory(), {.program = "proxy"}, registry, fs);
   if (!sources) return invocation.give_up({sources.error().text, config::kMistake});
   config::LoadReport report = load_proxy(*sources, registry, options, fs);
   if (line.mode == config::Mode::check_config || predecessor != nullptr) {

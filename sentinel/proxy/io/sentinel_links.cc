@@ -23,23 +23,9 @@ constexpr Seconds kFailoverTime{10};
 constexpr size_t kMaxLoggedProblems = 16;
 constexpr resp::ReplyLimits kLimits{.max_bulk = 64 * 1024, .max_items = 64 * 1024};
 
-// Reads a map, or the flat array that stands for one in RESP2.
-std::string_view field(const Reply& fields, std::string_view name) {
-  for (size_t i = 0; i + 1 < fields.items.size(); i += 2) {
-    if (fields.items[i].text == name) return fields.items[i + 1].text;
-  }
-  return {};
-}
-
 std::optional<Millis> duration_field(const Reply& fields, std::string_view name) {
-  const auto number = parse_int64(field(fields, name));
+  const auto number = parse_int64(fields.field(name));
   return number ? std::optional(Millis(std::clamp<int64_t>(*number, 0, INT32_MAX))) : std::nullopt;
-}
-
-std::optional<Endpoint> endpoint_of(std::string_view host, std::string_view port) {
-  const int64_t number = parse_int64(port).value_or(0);
-  if (host.empty() || number <= 0 || number > UINT16_MAX) return std::nullopt;
-  return Endpoint{std::string(host), static_cast<uint16_t>(number)};
 }
 
 }  // namespace
@@ -133,12 +119,12 @@ void SentinelLinks::answered(const Endpoint& address, std::span<const Reply> rep
     return disconnect(address, std::string(resp::without_arguments((group.is_error() ? group : primary).text)));
   }
   PrimaryLocator::Report report{.id = id.is_error() ? fmt::format("{}:{}", address.host, address.port) : id.text,
-                                .epoch = parse_uint64(field(group, "config-epoch")).value_or(0)};
-  report.primary_down = field(group, "flags").contains("s_down");
-  if (primary.items.size() == 2) report.primary = endpoint_of(primary.items[0].text, primary.items[1].text);
+                                .epoch = parse_uint64(group.field("config-epoch")).value_or(0)};
+  report.primary_down = group.field("flags").contains("s_down");
+  if (primary.items.size() == 2) report.primary = parse_endpoint(primary.items[0].text, primary.items[1].text);
   for (const Reply& other : others.items) {
-    if (const auto at = endpoint_of(field(other, "ip"), field(other, "port")))
-      report.others[*at] = field(other, "runid");
+    if (const auto at = parse_endpoint(other.field("ip"), other.field("port")))
+      report.others[*at] = other.field("runid");
   }
   if (!std::exchange(sentinel.problems, {}).empty())
     log::notice("The sentinel at {}:{} responds again.", address.host, address.port);
@@ -160,9 +146,9 @@ void SentinelLinks::list_replicas(const Reply& replicas) {
   }
   std::vector<Endpoint> addresses;
   for (const Reply& replica : replicas.items) {
-    const auto address = endpoint_of(field(replica, "ip"), field(replica, "port"));
+    const auto address = parse_endpoint(replica.field("ip"), replica.field("port"));
     if (address) net::Resolver(io_).prefetch(address->host);
-    if (address && !field(replica, "flags").contains("s_down")) addresses.push_back(*address);
+    if (address && !replica.field("flags").contains("s_down")) addresses.push_back(*address);
   }
   replicas_listed_(addresses);
 }

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "common/base/endpoint.h"
+
 namespace holdfast {
 namespace {
 
@@ -50,6 +52,18 @@ TEST(Text, GlobWithManyStarsEnds) {
 }
 
 TEST(Text, QuotesAsMonitorDoes) { EXPECT_EQ(in_quotes("a\"\r\n\x01"), "\"a\\\"\\r\\n\\x01\""); }
+
+TEST(Text, AHexByteHasExactlyTwoDigits) {
+  EXPECT_EQ(parse_hex_byte("fF"), '\xff');
+  for (const char* text : {"", "a", "0ab", "ag", "-1", "+1", " 1", "0x"}) EXPECT_FALSE(parse_hex_byte(text)) << text;
+}
+
+TEST(Text, AnEndpointHasAHostAndAPort) {
+  EXPECT_EQ(address_text(parse_endpoint("::1", "65535").value()), "[::1]:65535");
+  EXPECT_EQ(address_text(parse_endpoint("host", "1").value()), "host:1");
+  EXPECT_FALSE(parse_endpoint("", "1"));
+  for (const char* port : {"", "0", "65536", "-1", "1x"}) EXPECT_FALSE(parse_endpoint("host", port)) << port;
+}
 
 }  // namespace
 }  // namespace holdfast

@@ -32,7 +32,6 @@ TEST(Words, SizesAndTimesHaveTheDigitsThatCount) {
   EXPECT_EQ(span_words(125min), "2 h 5 min");
   EXPECT_EQ(span_words(75h), "3 days");
   EXPECT_EQ(count_words(1, "replica"), "1 replica");
-  EXPECT_EQ(address_text({"::1", 6379}), "[::1]:6379");
   EXPECT_EQ(url_text("a b/../é"), "a%20b%2F%2E%2E%2F%C3%A9");
 }
 
