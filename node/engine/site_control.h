@@ -38,7 +38,6 @@ struct SiteFacts {
   std::string name;      // empty without site-name
   uint64_t dataset = 0;  // 0 without a site state
   int64_t round = 0;
-  int merge_version = 0;  // 2 until the last metadata of that version has gone
   bool rounds_stalled = false;
   std::string laggard;  // the site that stalled rounds wait for
   uint64_t metadata_keys = 0, metadata_bytes = 0, metadata_limit = 0;

@@ -116,8 +116,6 @@ void add_site_rows(config::Registry& registry, SiteSettings& settings) {
       {{"auto", SiteLimitAction::automatic}, {"refuse", SiteLimitAction::refuse}, {"forget", SiteLimitAction::forget}},
       kFlags,
       "Whether to refuse writes or forget a silent site at site-metadata-limit; auto forgets if any key may be lost.");
-  registry.integer("site-merge-version", settings.merge_version, 1, 2, kFlags,
-                   "Newest merge rules that this site allows; 1 prepares all sites for a rollback to 0.5.0.");
   registry.integer("site-start-timeout", settings.start_timeout, 0, INT32_MAX, kFlags,
                    "Milliseconds for which a new primary waits for an unreachable site, or for a stalled catch-up.");
   registry.integer("site-max-clock-skew", settings.max_clock_skew, 0, INT32_MAX, kFlags,

@@ -24,7 +24,6 @@ struct SiteSettings {
   std::string user, password, password_file;
   uint64_t metadata_limit = 0;  // 0 stands for a quarter of maxmemory, or for 1 GB without maxmemory
   SiteLimitAction limit_action = SiteLimitAction::automatic;
-  int merge_version = 2;
   std::chrono::milliseconds start_timeout{5000}, max_clock_skew{5000};
   bool forward_pubsub = false;
   bool leave = false;

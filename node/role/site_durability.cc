@@ -33,21 +33,6 @@ bool SiteDurability::replicas_have_site_name() const {
   return absent.empty();
 }
 
-// Redis and versions without sites ignore the metadata, so only a replica of 0.5.0 counts as old.
-bool SiteDurability::has_old_replica() const {
-  return std::ranges::any_of(env_.links.replicas(), [&](const ReplicaRow& row) {
-    const Identity* identity = membership_.peer_at({row.ip, row.port});
-    return identity != nullptr && !identity->site.empty() && !identity->merges_version_2;
-  });
-}
-
-sites::ReplicaVersions SiteDurability::replica_versions() const {
-  const Instant now = env_.clock.now();
-  if (now < old_replica_until_) return sites::ReplicaVersions::old;
-  return expected_replicas_ > 0 && now < expected_until_ ? sites::ReplicaVersions::unknown
-                                                         : sites::ReplicaVersions::current;
-}
-
 void SiteDurability::expect_replicas() {
   successors_.clear();
   unnamed_.clear();
@@ -58,8 +43,6 @@ void SiteDurability::expect_replicas() {
 void SiteDurability::note_replicas() {
   if (env_.config.site_name.empty()) return;
   const Instant now = env_.clock.now();
-  // It still counts while it restarts, or retries a sync whose snapshot it could not load.
-  if (has_old_replica()) old_replica_until_ = now + sites::Rounds::kAbsentReplicaTimeout;
   size_t online = 0;
   for (const ReplicaRow& row : env_.links.replicas()) {
     if (row.state != "online") continue;

@@ -11,7 +11,6 @@ namespace holdfast::node {
 
 namespace sites {
 enum class Durability : uint8_t;
-enum class ReplicaVersions : uint8_t;
 }  // namespace sites
 class Membership;
 class StrictMachine;
@@ -22,7 +21,6 @@ class SiteDurability {
       : env_(environment), membership_(membership), strict_(strict) {}
 
   bool replicas_have_site_name() const;
-  sites::ReplicaVersions replica_versions() const;
   // Asks for acknowledgements of everything propagated so far, and returns the ticket to pass to check().
   int64_t request();
   sites::Durability check(int64_t ticket) const;
@@ -37,7 +35,6 @@ class SiteDurability {
     AofOffset aof{};
   };
   bool may_be_promoted(const ReplicaRow& replica) const;
-  bool has_old_replica() const;
   bool has_site_name(const ReplicaRow& replica) const;
   sites::Durability check_replicas(int64_t offset) const;
 
@@ -49,7 +46,6 @@ class SiteDurability {
   std::map<Endpoint, Instant> unnamed_;     // the same for promotable replicas without its name
   size_t expected_replicas_ = 0;
   Instant expected_until_;
-  Instant old_replica_until_;
 };
 
 }  // namespace holdfast::node

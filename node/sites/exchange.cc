@@ -44,9 +44,7 @@ void Exchange::resend() {
   reports_version_ = flushes_version_ = 0;
 }
 
-bool Exchange::is_working() const {
-  return version_ >= 2 && caught_up_ && site_.env.now() - received_at_ < Mesh::kLongestSilence;
-}
+bool Exchange::is_working() const { return caught_up_ && site_.env.now() - received_at_ < Mesh::kLongestSilence; }
 
 bool Exchange::keeps_up() const { return lag_.lag(site_.env.now()) < Pruner::kOverdueAfter; }
 
@@ -87,7 +85,7 @@ bool Exchange::send() {
   }
   if (sent_term_ends_ != state.term_ends) packet.term_ends = sent_term_ends_ = state.term_ends;
   packet.is_probe = packet.ends_batch && std::exchange(batch_is_probe_, false);
-  if (version_ >= 2) packet.routing = routing(packet);
+  packet.routing = routing(packet);
   note_progress(packet);
   if (carries_changes(packet)) latest_sent_ = std::max(latest_sent_, packet.clock);
   site_.send(output_, std::move(packet));
@@ -112,7 +110,7 @@ void Exchange::begin_batch(bool has_new_reports) {
 }
 
 Routing Exchange::routing(const Packet& packet) {
-  Routing routing{site_.mesh.is_steady(), site_.state.version_2_until, packet.ends_batch ? batch_written_ : 0};
+  Routing routing{site_.mesh.is_steady(), packet.ends_batch ? batch_written_ : 0};
   if ((!packet.keys.empty() || !packet.flushes.empty()) && site_.mesh.seen().size() > 1)
     routing.after = site_.mesh.seen();
   routing.relays = site_.edits.relays;
@@ -126,8 +124,8 @@ Result<Exchange::Reception> Exchange::receive(const Packet& packet) {
   site_.rounds.heard_from(peer_);
   received_at_ = site_.env.now();
   awaited_.clear();
-  if (packet.routing && packet.routing->wants_scan) outbox_.scan_again();
-  peer_mesh_is_steady_ = packet.routing && packet.routing->mesh_is_steady;
+  if (packet.routing.wants_scan) outbox_.scan_again();
+  peer_mesh_is_steady_ = packet.routing.mesh_is_steady;
   site_.clock.confirm(to_wall(packet.clock));
   Reception reception = merge_if_possible(packet);
   if (is_far_ahead(site_.state.clock.latest(), site_.env.wall_now(), site_.options)) {
@@ -166,13 +164,13 @@ Result<> Exchange::check(const Packet& packet) const {
 
 // The wait has a limit, because two site links that have fallen behind can each hold what the other is waiting for.
 bool Exchange::waits_for_earlier_writes(const Packet& packet) {
-  if (!packet.routing || packet.routing->relays || packet.routing->after.empty()) return false;
+  if (packet.routing.relays || packet.routing.after.empty()) return false;
   // A site link that stays behind is waited for only once, until it has delivered what was missing last.
   if (!site_.mesh.awaits(last_missing_)) out_of_order_since_.reset();
-  if (!site_.mesh.awaits(packet.routing->after)) return false;
-  last_missing_ = packet.routing->after;
+  if (!site_.mesh.awaits(packet.routing.after)) return false;
+  last_missing_ = packet.routing.after;
   if (!out_of_order_since_) out_of_order_since_ = site_.env.now();
-  if (site_.env.now() - *out_of_order_since_ < Mesh::kLongestWait) awaited_ = packet.routing->after;
+  if (site_.env.now() - *out_of_order_since_ < Mesh::kLongestWait) awaited_ = packet.routing.after;
   return !awaited_.empty();
 }
 
@@ -202,11 +200,6 @@ void Exchange::merge(const Packet& packet) {
   // A clear removes the cells without metadata, so this site must first drop whatever the sender has dropped.
   site_.rounds.learn_round(packet.highest_round);
   site_.rounds.learn_term_ends(packet.term_ends);
-  if (const Round until = packet.routing ? packet.routing->version_2_until : 0;
-      until > std::max(site_.state.version_2_until, site_.state.highest_round)) {
-    site_.state.version_2_until = until;
-    site_.record.state_changed();
-  }
   const WallTime wall = site_.clock.now();
   // Such sites do not link, but a peer may have evicted keys before its settings were corrected.
   const bool refuses_evictions = site_.options.never_evicts && !caught_up_;
@@ -216,8 +209,8 @@ void Exchange::merge(const Packet& packet) {
   }
   merge_flushes(packet.flushes);
   caught_up_ |= packet.ends_batch;
-  if (packet.routing && packet.routing->relays) site_.mesh.relayed(packet.routing->after);
-  if (packet.ends_batch && packet.routing) site_.mesh.batch_merged(peer_writer_, packet.routing->written);
+  if (packet.routing.relays) site_.mesh.relayed(packet.routing.after);
+  if (packet.ends_batch) site_.mesh.batch_merged(peer_writer_, packet.routing.written);
   for (const auto& [site, report] : packet.reports) {
     if (site != site_.state.name) site_.rounds.learn(site, report);
   }
@@ -225,7 +218,7 @@ void Exchange::merge(const Packet& packet) {
 
 void Exchange::merge_flushes(const Flushes& flushes) {
   for (const auto& [db, flush] : flushes) {
-    if (!site_.state.needs_version_2() || !site_.state.is_recent(flush.round)) continue;
+    if (!site_.state.is_recent(flush.round)) continue;
     Flush& known = site_.state.flushes[db];
     if (flush <= known) continue;
     known = flush;

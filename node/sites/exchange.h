@@ -35,7 +35,7 @@ class Exchange {
   // Makes the next batch a scan of all metadata, with all reports.
   void resend();
 
-  // Returns whether the peer's writes are arriving as it makes them, and it can tell whether its mesh is steady.
+  // Returns whether the peer's writes are arriving as it makes them.
   bool is_working() const;
   bool can_continue() const { return !awaited_.empty() && !site_.mesh.awaits(awaited_); }
   bool peer_mesh_is_steady() const { return peer_mesh_is_steady_; }

@@ -103,11 +103,7 @@ void KeyEditor::save(Cell cell, CellMetadata metadata) {
 }
 
 void KeyEditor::add_put(CellMetadata& metadata, bool removes) {
-  if (!has_version_2()) {
-    metadata.drop_below(stamp());
-    metadata.floor = stamp();
-  }
-  metadata.add_put({.stamp = stamp(), .removes = removes && has_version_2()});
+  metadata.add_put({.stamp = stamp(), .removes = removes});
   metadata.cancel_increments();
 }
 
@@ -209,24 +205,13 @@ void KeyEditor::end_cells(Fate fate) {
 
 void KeyEditor::clear() {
   const std::optional<CellType> type = store_.type();
-  if (has_version_2()) {
-    discard();
-    if (type <= CellType::json) remove(kStringCell);
-    header_.types_written = 0;
-  } else {
-    header_.clear = Clear{stamp().time, 0, context_.state.round};
-    apply_clear([&](Cell, CellMetadata& metadata) {
-      metadata.drop_below(stamp());
-      metadata.cleared = false;
-      metadata.cancel_increments();
-    });
-    stamp_.reset();  // That clear would also remove a put with the same time.
-  }
+  discard();
+  if (type <= CellType::json) remove(kStringCell);
+  header_.types_written = 0;
   cleared_ = true;
 }
 
 void KeyEditor::evict() {
-  if (!has_version_2()) return discard_in_version_1();
   const Stamp seen = header_.expiry_stamp.value_or(Stamp());
   header_.eviction = EvictionStamp{stamp().time, context_.state.round, {seen.time, seen.writer}};
   end_cells(Fate::evicted);
@@ -235,22 +220,9 @@ void KeyEditor::evict() {
 
 // The repetition is a time, because it must also exceed that of a clear which was pruned here but not at a peer.
 void KeyEditor::discard() {
-  if (!has_version_2()) return discard_in_version_1();
   const Clear previous = header_.clear.value_or(Clear());
   header_.clear = Clear{previous.time, std::max(stamp().time, previous.repetition + 1), context_.state.round};
   end_cells(Fate::removed);
-}
-
-void KeyEditor::discard_in_version_1() {
-  const Clear previous = header_.clear.value_or(Clear());
-  // While sites return to this version, a peer may still have such a clear.
-  const uint64_t least = context_.state.needs_version_2() ? stamp().time : 0;
-  header_.clear = Clear{previous.time, std::max(least, previous.repetition + 1), context_.state.round};
-  apply_clear([&](Cell cell, CellMetadata& metadata) {
-    if (store_.value(cell)) add_put(metadata, true);
-    metadata.cleared = must_travel_with_clear(cell, metadata);
-    metadata.cancel_increments();
-  });
 }
 
 void KeyEditor::create(CellType type) {

@@ -103,7 +103,6 @@ class KeyEditor {
   using CellChanger = std::function<void(Cell, CellMetadata&)>;
 
   HybridTime issue_time();
-  bool has_version_2() const { return context_.state.merge_version >= 2; }
   bool is_expired(std::optional<WallTime> expiry) const;
   CellMetadata load(Cell cell);
   // Also notes the stall in which a missing cell gets its first metadata. The cell must not have changed yet.
@@ -115,7 +114,6 @@ class KeyEditor {
   // Calls `change` for each cell whose metadata a clear could change.
   void apply_clear(const CellChanger& change);
   void end_cells(Fate fate);
-  void discard_in_version_1();
 
   // --- The merge.
   struct Merge {

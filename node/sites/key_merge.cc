@@ -100,7 +100,7 @@ bool KeyEditor::cancels_eviction(const Merge& merge, bool always) {
 void KeyEditor::merge_expiry(const KeyHeader& theirs) {
   const SiteState& state = context_.state;
   if (theirs.expiry_stamp < header_.expiry_stamp) {
-    echoes_header_ = state.needs_version_2();
+    echoes_header_ = true;
   } else if (theirs.expiry_stamp > header_.expiry_stamp && theirs.expiry_stamp->round > horizon_) {
     echoes_header_ = !header_.expiry_stamp && state.has_received_later(theirs.expiry_stamp->time);
     header_.expiry_stamp = theirs.expiry_stamp;

@@ -4,7 +4,6 @@
 #include <boost/endian/conversion.hpp>
 
 #include "common/base/text.h"
-#include "node/sites/merge_version.h"
 
 namespace holdfast::node::sites {
 
@@ -24,7 +23,7 @@ void put_body(std::string& to, const Greeting& greeting) {
   put_number(to, greeting.databases);
   put_word(to, greeting.epoch);
   put_term(to, greeting.term);
-  if (greeting.traits) put_traits(to, *greeting.traits);
+  put_traits(to, greeting.traits);
 }
 
 void put_body(std::string& to, const Refusal& refusal) { put_string(to, refusal.reason); }
@@ -53,18 +52,17 @@ void put_body(std::string& to, const Packet& packet) {
   put_reports(to, packet.reports);
   put_string(to, packet.keys);
   packet.term_ends.put(to);
-  if (!packet.routing) return;
   if (packet.term_ends.empty()) put_number(to, 0);
-  put_number(to, packet.routing->mesh_is_steady);
-  put_number(to, packet.routing->version_2_until);
-  put_number(to, packet.routing->written);
-  put_number(to, packet.routing->after.size());
-  for (const Written& written : packet.routing->after) {
+  put_number(to, packet.routing.mesh_is_steady);
+  put_version_2_until(to, packet.highest_round);
+  put_number(to, packet.routing.written);
+  put_number(to, packet.routing.after.size());
+  for (const Written& written : packet.routing.after) {
     put_word(to, written.writer);
     put_number(to, written.time);
   }
-  put_number(to, packet.routing->wants_scan);
-  put_number(to, packet.routing->relays);
+  put_number(to, packet.routing.wants_scan);
+  put_number(to, packet.routing.relays);
   for (const auto& [db, flush] : packet.flushes) {
     put_number(to, db);
     put_number(to, flush.time);
@@ -137,8 +135,9 @@ bool is_acceptable(const CellChange& change, const Packet& packet, const SiteSto
 }
 
 Routing read_routing(Decoder& from, const Packet& packet) {
-  Routing routing{from.flag(), from.round(), from.up_to(packet.clock)};
-  from.require(routing.version_2_until <= packet.highest_round + kVersion2Rounds);
+  Routing routing{from.flag()};
+  from.round();  // See put_version_2_until().
+  routing.written = from.up_to(packet.clock);
   routing.after.resize(from.up_to(kMaxMembers));
   for (Written& written : routing.after) written = {from.word(), from.number()};
   routing.wants_scan = from.flag();

@@ -20,9 +20,7 @@
 
 namespace holdfast::node::sites {
 
-inline constexpr uint64_t kOldestProtocolVersion = 1;
 inline constexpr uint64_t kProtocolVersion = 3;
-inline constexpr uint64_t kFirstVersionWithPublications = 2;
 inline constexpr size_t kMaxControlBytes = 1024;  // of a greeting, a refusal, or a status without its term ends
 inline constexpr size_t kComparedViews = 3;
 
@@ -35,7 +33,7 @@ struct Greeting {
   uint64_t databases = 0;
   uint64_t epoch = 0;  // the Sentinel epoch, or 0 without a group ID
   Term term;
-  std::optional<Traits> traits;  // Version 0.5.0 neither sends nor reads them.
+  Traits traits;
 };
 
 struct Refusal {
@@ -51,7 +49,7 @@ enum class Stance : uint8_t {
   found,  // The peer is to found the dataset.
   sync,
   join,      // a sync under a new incarnation
-  relaying,  // It is linked, and catching up with a third site. Since version 2.
+  relaying,  // It is linked, and catching up with a third site.
 };
 
 // Until two primaries are linked, each sends its status whenever that changes, and as a heartbeat.
@@ -74,10 +72,9 @@ struct Written {
   HybridTime time = 0;
 };
 
-// What protocol version 2 adds to a packet.
+// The part of a packet that decides who relays writes, and in which order they are merged.
 struct Routing {
   bool mesh_is_steady = false;  // see mesh.h
-  Round version_2_until = 0;    // as in the site state
   HybridTime written = 0;       // At the end of a batch, the sender's writes up to this time have been sent.
   std::vector<Written> after;   // what the sender has merged from other sites
   bool wants_scan = false;      // The sender has pruned a removal without sending it.
@@ -95,7 +92,7 @@ struct Packet {
   bool is_probe = false;  // see lag_meter.h
   bool acknowledges_probe = false;
   TermEnds term_ends;  // only if they have changed since the previous packet
-  std::optional<Routing> routing;
+  Routing routing;
   Flushes flushes;  // like the reports; since version 3
 };
 

@@ -139,7 +139,7 @@ void read_rare_parts(Decoder& from, CellMetadata& metadata) {
   }
 }
 
-// A cell whose only put is its floor has the same bytes as in 0.5.0.
+// A cell whose only put is its floor has the bytes of merge version 1.
 void put_cell_parts(std::string& to, const CellMetadata& metadata, unsigned parts, int shift) {
   const std::optional<Put>& put = metadata.put;
   const bool put_is_floor = put && put->stamp == metadata.floor;
@@ -262,9 +262,7 @@ void KeyHeader::drop_settled(Round horizon) {
 [[gnu::flatten]] void put_header(std::string& to, const KeyHeader& header) {
   const std::optional<Put>& put = header.string.put;
   unsigned parts = (header.expiry ? kExpiry : 0) | (header.eviction ? kEviction : 0);
-  // 0.5.0 does not know kClearIsPut, so a put of merge version 1 has its clear written out.
-  const bool may_stand_for_clear = put && put->stamp != header.string.floor;
-  if (header.clear) parts |= may_stand_for_clear && *header.clear == clear_of(*put) ? kClearIsPut : kClear;
+  if (header.clear) parts |= put && *header.clear == clear_of(*put) ? kClearIsPut : kClear;
   if (header.expiry_stamp) parts |= put && *header.expiry_stamp == put->stamp ? kExpiryStampIsPut : kExpiryStamp;
   put_cell_parts(to, header.string, parts | header.types_written << kTypesShift, kShiftInHeader);
   put_key_parts(to, header, parts);

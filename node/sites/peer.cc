@@ -60,18 +60,13 @@ Traits Peer::own_traits() const {
 }
 
 bool Peer::objects_to(const Eviction& eviction) const {
-  const std::optional<Traits>& traits = link ? link->traits : reached_traits_;
-  return traits && eviction.is_harsher_than(traits->tolerance);
+  return has_greeted() && eviction.is_harsher_than((link ? link->traits : *reached_traits_).tolerance);
 }
 
-bool Peer::keeps_keys() const {
-  const std::optional<Traits>& traits = link ? link->traits : reached_traits_;
-  return traits && traits->keeps_keys;
-}
+bool Peer::keeps_keys() const { return has_greeted() && (link ? link->traits : *reached_traits_).keeps_keys; }
 
 bool Peer::side_keeps_keys() const {
-  const std::optional<Traits>& traits = link ? link->traits : reached_traits_;
-  return traits && (traits->keeps_keys || traits->third_site_keeps_keys);
+  return keeps_keys() || (has_greeted() && (link ? link->traits : *reached_traits_).third_site_keeps_keys);
 }
 
 Result<uint64_t> Peer::check_greeting(const Greeting& theirs) const {
@@ -108,11 +103,7 @@ Result<> Peer::receive_greeting(ConnectionId connection, const Message& message)
   if (!version) return std::unexpected(version.error());
   // Each site checks this on its own dial, so both have the reason, and neither relies on a mere caller.
   reached_traits_ = theirs->traits;
-  has_greeted_ = true;
-  if (reached_traits_) {
-    if (auto checked = check_eviction(site_.options.name, own_traits(), name, *reached_traits_); !checked)
-      return checked;
-  }
+  if (auto checked = check_eviction(site_.options.name, own_traits(), name, theirs->traits); !checked) return checked;
   if (!link) reason = "the peer is reachable, but has not connected to this node; if this lasts, see INFO sites there";
   pairing_.reached({theirs->epoch, theirs->term}, *version, pair());
   pair_connections();
@@ -124,7 +115,7 @@ void Peer::pair_connections() {
   if (!found) return;
   close_link({});
   link.emplace(*found, site_.env.now());
-  link->traits = reached_traits_;
+  link->traits = *reached_traits_;
   link->offered_side = offered_side_;
   reason = "the sites are comparing their states";
 }
@@ -163,8 +154,7 @@ void Peer::begin_exchange() {
   advanced_ = true;
   const Eviction& eviction = site_.options.eviction;
   agreed_ = eviction;
-  if (link->traits && !link->traits->eviction.is_harsher_than(eviction.tolerance()))
-    matched_maxmemory_ = eviction.maxmemory;
+  if (!link->traits.eviction.is_harsher_than(eviction.tolerance())) matched_maxmemory_ = eviction.maxmemory;
 }
 
 // Heartbeats also arrive while an obstacle delays the peer's writes.
@@ -220,7 +210,7 @@ void Peer::add_to(StartWait::Finding& finding, const StartWait& wait) {
 }
 
 void Peer::set_relaying(bool relays) {
-  if (!link || !link->exchange || link->pair.version < 2 || std::exchange(link->relays, relays) == relays) return;
+  if (!link || !link->exchange || std::exchange(link->relays, relays) == relays) return;
   site_.send(link->pair.output, Status{.stance = relays ? Stance::relaying : Stance::link});
 }
 

@@ -35,9 +35,9 @@ struct SiteLink {
   std::optional<Instant> asked_for_data_at;  // by the peer
   std::optional<Donation> donation;
   std::optional<Exchange> exchange;
-  std::optional<Traits> traits;  // the peer's
-  Side offered_side;             // in this primary's greeting
-  bool relinks = false;          // This cache is to take the peer's data without an operator.
+  Traits traits;         // the peer's
+  Side offered_side;     // in this primary's greeting
+  bool relinks = false;  // This cache is to take the peer's data without an operator.
   CatchUp catch_up;
   bool relays = false;  // This site is catching up with a third one.
   RelayedBacklog relayed;
@@ -85,7 +85,7 @@ class Peer {
   bool keeps_keys() const;
   // Returns whether the peer must keep its keys, or knows a third site that must.
   bool side_keeps_keys() const;
-  bool has_greeted() const { return has_greeted_; }
+  bool has_greeted() const { return reached_traits_.has_value(); }
   // Returns whether this site's settings were at least as harsh when the sites last linked.
   bool has_agreed_to(const Eviction& eviction) const { return agreed_ && !eviction.is_harsher_than(*agreed_); }
 
@@ -118,7 +118,6 @@ class Peer {
   std::optional<Eviction> agreed_;
   uint64_t matched_maxmemory_ = Eviction::kUnlimited;  // this site's, when it last tolerated the peer's on its own
   int exchanges_ = 0;
-  bool has_greeted_ = false;
   bool has_caught_up_ = false;  // on any site link of this primary
   bool advanced_ = false;       // since the start wait last asked
   std::string logged_reason_;

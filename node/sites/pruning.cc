@@ -33,8 +33,7 @@ void Pruner::track_stall() {
   Stall& stall = site_.edits.stall;
   const bool is_overdue = due_since_ && now - *due_since_ >= kOverdueAfter;
   const bool has_lost_link = std::exchange(closed_links_, site_.mesh.closed_links()) != site_.mesh.closed_links();
-  if (std::exchange(round_, state.highest_round) != state.highest_round || state.merge_version < 2 ||
-      site_.rounds.superseded()) {
+  if (std::exchange(round_, state.highest_round) != state.highest_round || site_.rounds.superseded()) {
     follows_stall_ = is_overdue || holds_rounds_;
     due_since_.reset();
     backlog_bytes_ = 0;

@@ -42,7 +42,7 @@ std::optional<Readiness> KnownReadiness::inherited(Instant now) const {
   return noted_at_ && last_ && (last_->waiting || now - *noted_at_ < kTrustedFor) ? last_ : std::nullopt;
 }
 
-// A primary that runs version 0.5.0 announces nothing, so a replica cannot wait for that indefinitely.
+// A primary that is not part of a site announces nothing, so a replica cannot wait for that indefinitely.
 void KnownReadiness::poll_replica(bool link_up, Millis start_timeout, Instant now) {
   constexpr int kPatience = 6;
   if (std::exchange(link_up_, link_up) != link_up || !link_changed_at_) link_changed_at_ = now;

@@ -173,7 +173,7 @@ void Rounds::poll(uint64_t abilities, bool holds) {
 
 bool Rounds::needs_next_round() const {
   if (state_.round < std::max(state_.highest_round, wanted_) || state_.advanced_in != term_) return true;
-  if ((state_.merge_version < 2 && state_.needs_version_2()) || !state_.flushes.empty()) return true;
+  if (!state_.flushes.empty()) return true;
   return store_.metadata_bytes() > 0 || store_.has_expired_keys(to_wall(state_.clock.now(env_.wall_now())));
 }
 

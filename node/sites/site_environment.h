@@ -32,7 +32,6 @@ struct SiteOptions {
   Millis start_timeout{5000};
   Millis max_clock_skew{5000};
   bool never_evicts = false;
-  int merge_version = 2;          // the newest that this site allows
   uint64_t protocol_version = 3;  // the newest that it speaks; only tests lower it
   size_t packet_bytes = size_t{1} << 20;
   size_t min_spent_cells = 64;  // for a key to enter the ClearIndex
@@ -53,12 +52,6 @@ enum class Durability : uint8_t {
   reached,         // Any AOF is synced, and the promotable replicas have it; in strict mode, it is committed.
 };
 
-enum class ReplicaVersions : uint8_t {
-  current,
-  unknown,  // Some have yet to connect to this primary.
-  old,      // One cannot read the metadata of merge version 2.
-};
-
 class SiteEnvironment {
  public:
   virtual ~SiteEnvironment() = default;
@@ -72,7 +65,6 @@ class SiteEnvironment {
   virtual uint64_t epoch() const = 0;  // the Sentinel epoch, or 0 without a group ID
   // Returns whether every promotable replica announces this site's name.
   virtual bool replicas_have_site_name() const = 0;
-  virtual ReplicaVersions replica_versions() const { return ReplicaVersions::current; }
   // Returns whether proxies may repeat writes here that an earlier primary has executed but not committed.
   virtual bool repeats_writes() const = 0;
   // Adds a state record to the AOF and the replication stream, within the current transaction if there is one.

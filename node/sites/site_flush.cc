@@ -9,15 +9,14 @@
 #include <algorithm>
 #include <vector>
 
-#include "node/sites/merge_version.h"
 #include "node/sites/site_machine.h"
 
 namespace holdfast::node::sites {
 
 bool SiteMachine::members_apply_flushes() const {
-  return site_.state.merge_version >= 2 && std::ranges::all_of(site_.state.reports, [](const auto& each) {
-           return each.second.standing.forgotten || (each.second.types & kReportsFlushes) != 0;
-         });
+  return std::ranges::all_of(site_.state.reports, [](const auto& each) {
+    return each.second.standing.forgotten || (each.second.types & kReportsFlushes) != 0;
+  });
 }
 
 bool SiteMachine::has_room_for_flush(uint64_t keys) const {

@@ -9,9 +9,7 @@ namespace holdfast::node::sites {
 
 namespace {
 
-bool takes_publications(const Peer& peer) {
-  return peer.link && peer.link->exchange && peer.link->pair.version >= kFirstVersionWithPublications;
-}
+bool takes_publications(const Peer& peer) { return peer.link && peer.link->exchange; }
 
 }  // namespace
 
@@ -358,9 +356,7 @@ bool SiteMachine::lists_expired(Key key) {
   return false;
 }
 
-bool SiteMachine::frees_expired(bool memory_is_short) const {
-  return site_.state.merge_version >= 2 && (memory_is_short || site_.edits.stall.began != 0);
-}
+bool SiteMachine::frees_expired(bool memory_is_short) const { return memory_is_short || site_.edits.stall.began != 0; }
 
 // This is no client's write, so a site sync may discard it.
 void SiteMachine::free_expired(Key key) { KeyEditor(site_.edits, key, site_.clock.now()).evict(); }

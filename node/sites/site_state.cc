@@ -38,8 +38,7 @@ bool is_valid_site_name(std::string_view name) {
 Round SiteState::horizon() const { return highest_round - kRoundsKept; }
 
 uint64_t SiteState::oldest_protocol() const {
-  if (!flushes.empty()) return kFirstVersionWithFlushes;
-  return needs_version_2() ? 2 : 1;
+  return flushes.empty() ? kOldestProtocolVersion : kFirstVersionWithFlushes;
 }
 
 bool SiteState::has_unapplied_flush() const {
@@ -54,7 +53,7 @@ void SiteState::drop_old_flushes() {
 // then leave alone the concurrent values that have settled meanwhile.
 bool SiteState::is_recent(Round written_in) const {
   constexpr Round kRecentRounds = 5;
-  return written_in > (needs_version_2() ? highest_round - kRecentRounds : horizon());
+  return written_in > highest_round - kRecentRounds;
 }
 
 bool SiteState::has_received(WriterId writer, HybridTime time) const {
@@ -85,6 +84,8 @@ Result<SiteState> adopt_state(SiteState donor, std::string_view name) {
   donor.unshared = false;
   return donor;
 }
+
+void put_version_2_until(std::string& to, Round highest_round) { put_number(to, highest_round + 4 * kRoundsKept); }
 
 void put_term(std::string& to, const Term& term) {
   put_number(to, term.time);
@@ -129,12 +130,10 @@ void put_state(std::string& to, const SiteState& state) {
   }
   put_number(to, state.settled_time);
   put_term(to, state.advanced_in);
-  put_number(to, (state.unshared ? kUnshared : 0) | (state.term_ends.empty() ? 0 : kHasTermEnds) |
-                     (state.needs_version_2() ? kHasVersion2 : 0));
+  put_number(to, (state.unshared ? kUnshared : 0) | (state.term_ends.empty() ? 0 : kHasTermEnds) | kHasVersion2);
   state.term_ends.put(to);
-  if (!state.needs_version_2()) return;
-  put_number(to, state.merge_version);
-  put_number(to, state.version_2_until);
+  put_number(to, kMergeVersion);
+  put_version_2_until(to, state.highest_round);
   put_number(to, state.received.size() + state.flushes.size());
   for (const Received& received : state.received) put_received(to, received);
   for (const auto& [db, flush] : state.flushes)
@@ -180,10 +179,10 @@ SiteState read_state(Decoder& from) {
   state.unshared = (flags & kUnshared) != 0;
   if (flags & kHasTermEnds) state.term_ends = TermEnds::read(from);
   if (flags & kHasVersion2) {
-    state.merge_version = static_cast<int>(from.up_to(2));
-    state.version_2_until = from.round();
+    from.up_to(kMergeVersion);
+    from.round();  // Only 0.6.0 needs the version and this round.
     for (uint64_t left = from.number(); left > 0 && from.ok(); --left) read_received(from, state);
-    from.require(state.merge_version > 0 && state.needs_version_2() && state.received.size() <= kMaxReceived);
+    from.require(state.received.size() <= kMaxReceived);
     state.drop_old_flushes();
   }
   from.require(state.round > 0 && state.reports.contains(state.name) && !state.standing_of(state.name).forgotten);

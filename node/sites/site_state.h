@@ -15,7 +15,13 @@
 
 namespace holdfast::node::sites {
 
-inline constexpr uint64_t kFirstVersionWithFlushes = 3;  // of the protocol
+inline constexpr uint64_t kOldestProtocolVersion = 2;
+inline constexpr uint64_t kFirstVersionWithFlushes = 3;
+// These are in Report::types. A site of 0.6.0 returns to merge version 1 if a member does not report the first.
+inline constexpr uint64_t kReportsVersion2 = uint64_t{1} << 8, kReportsFlushes = uint64_t{1} << 9;
+// In merge version 1, every put and DEL replaces whatever is earlier by the clock. In version 2, they name what they have
+// seen. Stored files and sites of 0.6.0 can still have metadata of version 1, so both are merged, in any mixture.
+inline constexpr uint64_t kMergeVersion = 2;
 inline constexpr size_t kMaxMembers = 5;
 inline constexpr size_t kMaxKnownSites = 256;  // including the forgotten ones
 inline constexpr size_t kMaxReportedViews = 64;
@@ -51,7 +57,7 @@ struct Report {
   Round round = 0;
   View view = 0;
   // The cell types that the site can merge. Unknown bits are stored and relayed, so that a release with a new type can
-  // refuse it until all members report it. One bit stands for merge version 2, and one for flushes.
+  // refuse it until all members report it.
   uint64_t types = 0;
   auto operator<=>(const Report&) const = default;
 };
@@ -100,17 +106,12 @@ struct SiteState {
   Term advanced_in;                          // the last term in which this site began a round
   bool unshared = false;                     // Writes were accepted on data that may be stale.
   TermEnds term_ends;
-  // The version of the rules by which this site records its writes, and the round until which the dataset may have
-  // metadata of version 2, or 0. See merge_version.h.
-  int merge_version = 1;
-  Round version_2_until = 0;
   // A put or increment that is listed here, but has no metadata, has been removed and pruned. See pruning.h.
   std::vector<Received> received;
   Flushes flushes;  // only recent ones
 
   bool exists() const { return dataset != 0; }
   Round horizon() const;
-  bool needs_version_2() const { return version_2_until != 0; }
   // Returns the oldest version of the protocol that can carry this dataset's metadata.
   uint64_t oldest_protocol() const;
   bool has_unapplied_flush() const;
@@ -128,6 +129,8 @@ struct SiteState {
 // Turns the state in a donor's snapshot into the state of the site that has received it.
 Result<SiteState> adopt_state(SiteState donor, std::string_view name);
 
+// Tells 0.6.0 that there may be metadata of merge version 2 for as many rounds as it allows.
+void put_version_2_until(std::string& to, Round highest_round);
 void put_term(std::string& to, const Term& term);
 void put_standing(std::string& to, const Standing& standing);
 void put_reports(std::string& to, const Reports& reports);

@@ -1,22 +1,18 @@
-// The part of SiteMachine that turns the state of all site links into the merge version, pruning and relaying.
+// The part of SiteMachine that turns the state of all site links into reports, pruning and relaying.
 #include <algorithm>
 #include <utility>
 
-#include "node/sites/merge_version.h"
 #include "node/sites/site_machine.h"
 
 namespace holdfast::node::sites {
 
 void SiteMachine::poll_rounds() {
-  const auto is_old = [](const Peer& peer) { return peer.link && peer.link->pair.version < 2; };
-  uint64_t abilities = site_.options.protocol_version >= kFirstVersionWithFlushes ? kReportsFlushes : 0;
-  if (allows_version_2(site_.state, site_.options, site_.env.replica_versions(), std::ranges::any_of(peers_, is_old)))
-    abilities |= kReportsVersion2;
+  const uint64_t abilities =
+      kReportsVersion2 | (site_.options.protocol_version >= kFirstVersionWithFlushes ? kReportsFlushes : 0);
   site_.rounds.poll(abilities, pruner_.holds_rounds() || site_.state.has_unapplied_flush());
-  if (update_merge_version(site_.state)) site_.record.state_changed();
   for (Peer& peer : peers_) {
     if (peer.link && peer.link->pair.version < site_.state.oldest_protocol())
-      peer.close_link(fmt::format("the peer runs {}; upgrade it", is_old(peer) ? "0.5.0" : "0.6.0"));
+      peer.close_link("the peer runs 0.6.0; upgrade it");
   }
 }
 

@@ -15,8 +15,7 @@
 
 namespace holdfast::node::sites {
 
-// A saved state that ends after its format. It precedes the state records of merge version 2 in the stream. Without it,
-// 0.5.0 would load the AOF, and drop its site state at the first of them.
+// A saved state that ends after its format. 0.6.0 puts it into the stream and the AOF, and it changes nothing.
 inline constexpr std::string_view kFormatMark = "\x02";
 
 class StateRecordWriter {

@@ -37,13 +37,13 @@ void put_traits(std::string& to, const Traits& traits) {
   put_number(to, traits.third_site_keeps_keys);
 }
 
-std::optional<Traits> parse_traits(std::string_view bytes) {
+Traits parse_traits(std::string_view bytes) {
   Decoder from(bytes);
   Traits traits{read_eviction(from), read_eviction(from), from.flag(), {from.number(), std::string(from.string())}};
   // Version 0.6.0 ends here.
   traits.keeps_keys = from.has_more() ? from.flag() : !traits.relinks && !traits.eviction.may_evict_any_key();
   traits.third_site_keeps_keys = from.has_more() && from.flag();
-  return from.ok() ? std::optional(traits) : std::nullopt;
+  return from.ok() ? traits : Traits();
 }
 
 }  // namespace holdfast::node::sites

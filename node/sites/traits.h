@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -57,7 +56,8 @@ Result<> check_eviction(std::string_view site, const Traits& own, std::string_vi
 void put_eviction(std::string& to, const Eviction& eviction);
 Eviction read_eviction(Decoder& from);
 void put_traits(std::string& to, const Traits& traits);
-// Ignores what follows the known fields. Returns nothing if they are missing, as in a greeting of version 0.5.0.
-std::optional<Traits> parse_traits(std::string_view bytes);
+// Ignores what follows the known fields. Returns the defaults if those are missing, so that a peer which is too old to send
+// them is refused for its version.
+Traits parse_traits(std::string_view bytes);
 
 }  // namespace holdfast::node::sites

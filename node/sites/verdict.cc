@@ -39,12 +39,12 @@ bool has_dropped(const Standing& known, uint64_t incarnation) {
 // A site forgets another because it has many writes for it, so the one that was only forgotten has less to lose. If both
 // were, the sides decide, so that all members of one side move in the same direction.
 Verdict judge_forgotten_site(const Comparison& c, bool dropped_here, bool dropped_there) {
-  const bool peer_relinks = c.their_traits && c.their_traits->relinks;
+  const bool peer_relinks = c.their_traits.relinks;
   bool loses = dropped_there;
-  if (c.their_traits && c.own_traits.relinks != peer_relinks) {
+  if (c.own_traits.relinks != peer_relinks) {
     loses = c.own_traits.relinks;
-  } else if (c.their_traits && dropped_here && dropped_there) {
-    const Side &own = c.own_traits.side, &theirs = c.their_traits->side;
+  } else if (dropped_here && dropped_there) {
+    const Side &own = c.own_traits.side, &theirs = c.their_traits.side;
     loses = theirs.outweighs(own) || (theirs == own && c.peer < c.own.name);
   }
   if (!(loses ? c.own_traits.relinks : peer_relinks)) return {Stance::diverged, kNotMember};

@@ -20,7 +20,7 @@ struct Comparison {
   bool expects_news = false;
   bool term_ends_conflict = false;
   Traits own_traits;
-  std::optional<Traits> their_traits;
+  Traits their_traits;
 };
 
 struct Verdict {

@@ -201,7 +201,7 @@ MUTATIONS = [
              "Clear{stamp().time - 1, std::max(stamp().time,"),
     Mutation("removal-wins-by-the-clock", SITES, CELL_MERGE, "!each.removes || input_.type <= CellType::json", "true"),
     Mutation("write-does-not-cancel-an-eviction", SITES, KEY_MERGE, "written_cells > ended_cells || ", ""),
-    Mutation("old-values-are-not-restored", SITES, KEY_MERGE, "if (merge.evicts && merge.restores) restore_old_values();", ""),
+    Mutation("old-values-are-not-restored", SITES, KEY_MERGE, "? restore_old_values() :", "? void() :"),
     Mutation("old-put-outlives-its-removal", SITE_SCENARIOS, KEY_EDITOR, "kRoundsOnTheWay = 3;", "kRoundsOnTheWay = 30;"),
     Mutation("restoration-undoes-a-removal", SITE_SCENARIOS, CELL_MERGE, "if (put.restores() || !is_news", "if (true || !is_news"),
     Mutation("restoration-undoes-a-clear", SITE_SCENARIOS, CELL_MERGE, "!put.implied && may_be_cleared(own, input)", "false"),
@@ -219,11 +219,9 @@ MUTATIONS = [
     Mutation("flush-is-not-relayed", SITES, SITE_EXCHANGE, "if (site_.edits.relays) ++site_.flushes_version;", ""),
     Mutation("flush-loses-the-expiry", SITE_SCENARIOS, KEY_MERGE, "header_.expiry && known.round < clear.round", "false"),
     Mutation("rounds-outrun-a-flush", SITE_SCENARIOS, "node/sites/site_upkeep.cc", " || site_.state.has_unapplied_flush()", ""),
-    # Sites relay only around a failed site link, and use version 2 only with each other.
+    # Sites relay only around a failed site link.
     Mutation("relaying-does-not-resend", SITES, "node/sites/site_upkeep.cc", "peer.link->exchange->resend();", "{}"),
     Mutation("direct-writes-overtake", SITES, SITE_EXCHANGE, "if (waits_for_earlier_writes(packet)) return {false};", ""),
-    Mutation("version-2-begins-early", SITES, "node/sites/merge_version.cc", "all_allow ? 2 : 1", "2"),
-    Mutation("version-1-has-a-new-encoding", SITES, "node/sites/metadata.cc", "put && put->stamp != header.string.floor;", "put.has_value();"),
     # Sites drop metadata once nothing concurrent can arrive.
     Mutation("forget-early", SITES, "node/sites/site_state.cc", "highest_round - kRoundsKept;", "highest_round - 2;"),
     Mutation("never-forget", SITES, "node/sites/metadata_sweep.cc", "store.open(key).set_header({});",
@@ -257,7 +255,7 @@ MUTATIONS = [
     Mutation("pause-ends-the-start-wait", SITE_SCENARIOS, "node/sites/start_wait.cc", "Millis(250)", "Seconds(250)"),
     Mutation("serves-while-catching-up", SITES, "node/sites/peer.cc", "goal == StartWait::Goal::compared && site_", "site_"),
     Mutation("long-catch-up-times-out", SITE_SCENARIOS, "node/sites/start_wait.cc", " || advances);", ");"),
-    Mutation("any-eviction-links", SITES, "node/sites/peer.cc", "  if (reached_traits_) {", "  if (false) {"),
+    Mutation("any-eviction-links", SITES, "node/sites/peer.cc", "theirs->traits); !checked)", "theirs->traits); false)"),
     Mutation("new-eviction-is-not-compared", SITES, SITE_MACHINE, "options.eviction != site_.options.eviction || ", ""),
     Mutation("caches-stay-apart", SITES, SITE_VERDICT, "if (!(loses ? c.own_traits.relinks : peer_relinks))", "if (true)"),
     Mutation("relink-revives-keys", SITE_SCENARIOS, "node/sites/site_purge.cc", "(donor.link->relinks || loses", "(loses"),

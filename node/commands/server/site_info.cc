@@ -37,7 +37,7 @@ std::string site_info(const SiteFacts& facts) {
   // The prefix keeps clients from parsing the ID as a number.
   field("site_dataset", facts.dataset == 0 ? "" : fmt::format("x{:016x}", facts.dataset));
   field("site_round", facts.round);
-  field("site_merge_version", facts.merge_version);
+  field("site_merge_version", 2);  // Scripts for upgrades wait for this value.
   field("site_links_up", peers_in("linked"));
   field("site_links_diverged", peers_in("diverged"));
   field("site_caught_up", facts.service == SiteService::caught_up ? 1 : 0);

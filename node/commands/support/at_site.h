@@ -28,8 +28,8 @@ inline bool record_string_edit(Call& call, std::string_view key, uint64_t length
   return allowed.has_value();
 }
 
-// A command that takes all elements names them too, because a clear of merge version 1 would also remove those that
-// it has not seen.
+// A command that takes all elements names them too, because a clear would also end an eviction that another site may
+// still cancel, and remove an earlier string that has not arrived.
 inline void record_removals(Call& call, std::string_view key, CellType type, std::span<const std::string> elements) {
   if (call.cells != nullptr)
     call.cells->remove(key, type, std::vector<std::string_view>(elements.begin(), elements.end()));

@@ -81,7 +81,7 @@ bool extend_value(Keyspace& tables, const EntryHead& head, sites::Decoder& from)
 
 std::string save_site_state(const sites::SiteState& state) {
   std::string saved;
-  sites::put_number(saved, state.needs_version_2() ? kSiteFormat : 1);
+  sites::put_number(saved, kSiteFormat);
   sites::put_state(saved, state);
   return saved;
 }

@@ -109,7 +109,6 @@ SiteFacts SiteDriver::facts() const {
   SiteFacts facts{.name = settings_.name,
                   .dataset = state.dataset,
                   .round = state.round,
-                  .merge_version = state.needs_version_2() ? 2 : 1,
                   .metadata_limit = metadata_limit(),
                   .syncs = syncs_,
                   .sent_bytes = connections_.sent_bytes(),

@@ -277,7 +277,6 @@ sites::SiteOptions SiteDriver::machine_options() const {
                        (settings_.limit_action == SiteLimitAction::automatic && options.may_lose_keys());
   options.limit_action = forgets ? sites::LimitAction::forget : sites::LimitAction::refuse;
   options.never_evicts = !options.eviction.is_harsher_than({});
-  options.merge_version = settings_.merge_version;
   for (const SitePeer& peer : settings_.peers) {
     if (peer.name != settings_.name) options.peers.push_back(peer.name);
   }

@@ -112,7 +112,6 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   RandomSource& random() override { return node_.random(); }
   void log(Notice::Level level, std::string_view line) override;
   uint64_t epoch() const override { return group_.epoch(); }
-  sites::ReplicaVersions replica_versions() const override { return group_.replica_versions(); }
   bool replicas_have_site_name() const override { return group_.replicas_have_site_name(); }
   bool repeats_writes() const override { return group_.repeats_writes(); }
   void propagate(std::string_view record) override;

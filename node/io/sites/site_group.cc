@@ -32,8 +32,6 @@ uint64_t SiteGroup::epoch() const { return role_.site().epoch(); }
 
 bool SiteGroup::replicas_have_site_name() const { return role_.site_durability().replicas_have_site_name(); }
 
-sites::ReplicaVersions SiteGroup::replica_versions() const { return role_.site_durability().replica_versions(); }
-
 bool SiteGroup::repeats_writes() const { return role_.site().repeats_writes(); }
 
 int64_t SiteGroup::request_durability() { return role_.site_durability().request(); }

@@ -34,7 +34,6 @@ class SiteGroup {
   // --- For sites::SiteEnvironment.
   uint64_t epoch() const;
   bool replicas_have_site_name() const;
-  sites::ReplicaVersions replica_versions() const;
   bool repeats_writes() const;
   int64_t request_durability();
   sites::Durability durability(int64_t ticket) const;

@@ -37,13 +37,6 @@ bool merges_wait_for_memory(Node& node) {
          excess(node.evictor().memory_load(), node.config().max_memory_bytes) > budget.headroom() / 4;
 }
 
-void push_format_mark(Effects& effects) {
-  std::string text(StreamRecord::kTag);
-  text.push_back(static_cast<char>(StreamRecord::Kind::site_snapshot));
-  const std::string_view ping[] = {"PING", text.append(sites::kFormatMark)};
-  effects.push_record({Effect::kNoDb, ping});
-}
-
 }  // namespace
 
 struct SiteDataset::Parts {
@@ -54,7 +47,6 @@ struct SiteDataset::Parts {
   PacedSweep sweep;
   std::string stream_record;
   uint64_t excess_before_merge = 0;
-  bool has_marked_format = false;
 };
 
 SiteDataset::SiteDataset(Node& node) : node_(node) { node_.site().data = this; }
@@ -77,7 +69,6 @@ ListPositions& SiteDataset::positions() { return parts().positions; }
 
 void SiteDataset::set_machine(sites::SiteMachine* machine) {
   machine_ = machine;
-  if (parts_ != nullptr) parts_->has_marked_format = false;
   state_changed();
 }
 
@@ -94,9 +85,6 @@ void SiteDataset::time_announced(WallTime time) { announced_time_.observe(time, 
 void SiteDataset::push_record(std::string_view record) {
   constexpr size_t kLargestKept = 16 * 1024;
   if (!node_.effects().wanted()) return;
-  const bool has_format_2 = state_.needs_version_2();
-  if (!std::exchange(parts().has_marked_format, has_format_2) && has_format_2) [[unlikely]]
-    push_format_mark(node_.effects());
   std::string& text = parts().stream_record;
   text.assign(StreamRecord::kTag).push_back(static_cast<char>(StreamRecord::Kind::site_state));
   const std::string_view ping[] = {"PING", text.append(record)};
@@ -147,7 +135,6 @@ void SiteDataset::end_merge() {
 }
 
 void SiteDataset::writes_undone() {
-  parts().has_marked_format = false;
   parts().store.metadata().recount();
   if (machine_ != nullptr) machine_->writes_undone();
 }

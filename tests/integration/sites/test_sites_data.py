@@ -210,7 +210,6 @@ def test_no_site_evicts_the_keys_that_another_only_reads(space: Workspace, polic
     sessions = [f"session:{i}" for i in range(100)]
     with Sites(space, CACHE + f"maxmemory-policy {policy}\nsite-metadata-limit 64mb\n") as sites:
         reader, writer = sites.start()
-        sites.wait_merge_version(2)
         fill(reader, "session", len(sessions))
         sites.wait_settled()
         room = writer.primary.info("memory")["used_memory"] + 4 * MB
@@ -233,7 +232,6 @@ def test_a_cancelled_eviction_does_not_undo_an_invalidation(space: Workspace, li
     views = {f"view:{i}" for i in range(200)}
     with Sites(space, CACHE + "maxmemory 64mb\nmaxmemory-policy volatile-lru\nsite-metadata-limit 64mb\n") as sites:
         reader, evicting = sites.start()
-        sites.wait_merge_version(2)
         run(reader, "MSET token 1 lease 1 price 1 profile 1 kept 1; RPUSH timeline old; RPUSH queue job; ZADD scores 1 old")
         reader("SADD", "waiting", "alice")
         fill(reader, "view", len(views))
@@ -323,7 +321,6 @@ def test_an_extension_does_not_undo_a_write_that_found_its_key_expired(space: Wo
     keys = ["token", "lease", "profile", "kept"]
     with Sites(space, CACHE) as sites:
         paris, virginia = sites.start()
-        sites.wait_merge_version(2)
         pipeline(paris.entry, [("SET", key, "old", "EX", 100_000) for key in keys])
         sites.wait_settled()
         with sites.partition(paris):

@@ -12,7 +12,7 @@ import tiers
 from deployments import Refused
 from harness import REDIS_SERVER, ROOT, Server, Workspace, poll
 from newer_servers import newer_server
-from releases import V0_4, needs_0_4, with_0_4
+from releases import PREVIOUS, needs_previous
 from site_files import FORMATS, assert_merged, assert_version_2_merged, wait_snapshot, write_apart, write_shared
 from site_state import term_ends
 from sites import AOF, CACHE, NODE, RDB, Site, Sites, call, pipeline
@@ -42,8 +42,6 @@ def unpack(space: Workspace, archive: pathlib.Path, form: str) -> None:
 
 
 def other_server(name: str) -> object:
-    if name == "0.4.0":
-        return V0_4 / "holdfast-node"
     return REDIS_SERVER if name == "redis" else newer_server(name)
 
 
@@ -85,6 +83,25 @@ def test_stored_files_load_and_merge(space: Workspace, archive: pathlib.Path, fo
             assert_merged(site)
             if not archive.name.startswith("format-1"):
                 assert_version_2_merged(site)
+
+
+@pytest.mark.parametrize("peer", ["current", pytest.param("previous", marks=needs_previous)])
+def test_a_site_that_starts_from_files_of_merge_version_1_merges_them_with_its_new_writes(space: Workspace, peer: str) -> None:
+    unpack(space, next(path for path in ARCHIVES if "4bb40f73" in path.name), "aof")  # That is 0.5.0.
+    with Sites(space, AOF + QUICK) as sites:
+        paris, virginia = sites
+        with sites.partition(paris):
+            paris.start()
+            virginia.start(kind=f"{PREVIOUS}/holdfast-node" if peer == "previous" else None)
+            pipeline(paris.entry, [("DEL", "hash"), ("INCR", "counter"), ("RPUSH", "list", "e")])
+            virginia("SET", "deleted", "again")
+            paris.kill()
+            paris.start()
+        sites.wait_settled()
+        reads = [("HKEYS", "hash"), ("MGET", "counter", "deleted"), ("LRANGE", "list", 0, -1)]
+        for site in sites:
+            assert pipeline(site.entry, reads) == [["new"], ["116", "again"], ["B", "d", "e"]]
+            assert site.info()["site_syncs"] == 0
 
 
 def test_an_aof_that_is_created_from_an_rdb_file_has_the_site_state(space: Workspace) -> None:
@@ -142,9 +159,9 @@ def test_an_expired_key_survives_a_restart_until_it_is_extended(space: Workspace
         poll(lambda: paris("GET", "counter") == "10", 30, "the extension revives the key")
 
 
-@needs_0_4
+@pytest.mark.long
 def test_an_upgraded_replica_gets_the_site_state_by_a_full_sync(space: Workspace) -> None:
-    program = other_server("0.4.0")
+    program = other_server("redis")
     with Sites(space) as sites:
         paris, _ = sites.start()
         conf = NODE + RDB + f"replicaof 127.0.0.1 {paris.primary.port}\n"
@@ -241,8 +258,7 @@ def test_malformed_metadata_stops_the_load(space: Workspace, form: str, file: st
 
 
 @pytest.mark.parametrize("server, form", [(server, form) if form == "aof" and server != "redis" else tiers.long(server, form)
-                                          for server in ("redis", "redis=8.8.0", "valkey=9.1.0") for form in FORMATS]
-                         + [with_0_4("0.4.0", form) for form in FORMATS])
+                                          for server in ("redis", "redis=8.8.0", "valkey=9.1.0") for form in FORMATS])
 def test_another_server_loads_the_files_and_its_writes_end_the_site_state(space: Workspace, server: str, form: str) -> None:
     program = other_server(server)
     with Sites(space, FORMATS[form]) as sites:
@@ -262,10 +278,10 @@ def test_another_server_loads_the_files_and_its_writes_end_the_site_state(space:
             assert state_of(paris.start_node()) == ("", 0)
 
 
-@needs_0_4
+@pytest.mark.long
 @pytest.mark.parametrize("form", FORMATS)
 def test_a_retired_site_that_was_rolled_back_is_diverged(space: Workspace, form: str) -> None:
-    program = other_server("0.4.0")
+    program = other_server("redis")
     with Sites(space, FORMATS[form]) as sites:
         paris, virginia = start_with_shared_data(sites)
         with sites.load(paris) as load:

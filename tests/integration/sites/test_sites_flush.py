@@ -49,7 +49,6 @@ def test_a_flush_deletes_this_sites_keys_everywhere(space: Workspace, shape: str
 def test_a_flush_during_an_outage_is_whole_and_takes_no_metadata(space: Workspace) -> None:
     with Sites(space, AOF + "site-start-timeout 100\n", paris="pair", virginia="node") as sites:
         paris, virginia = sites.start()
-        sites.wait_merge_version(2)
         fill(paris, 0)
         pipeline(paris.entry, [("RPUSH", "list", "a", "b"), ("HSET", "cart", "old", 1), ("EXPIRE", "cart", 9000)])
         sites.wait_settled()
@@ -69,9 +68,13 @@ def test_a_flush_during_an_outage_is_whole_and_takes_no_metadata(space: Workspac
         assert [site.info()["site_syncs"] for site in sites] == [0, syncs[1]]
 
 
+@needs_previous
 def test_a_flush_that_needs_metadata_for_each_key_is_whole_or_refused(space: Workspace) -> None:
-    with Sites(space, "site-merge-version 1\n") as sites:
-        paris, virginia = sites.start()
+    with Sites(space) as sites:
+        paris, virginia = sites
+        paris.start()
+        virginia.start(kind=f"{PREVIOUS}/holdfast-node")
+        sites.wait_linked()
         fill(paris, 0)
         sites.wait_settled()
         paris("CONFIG", "SET", "site-metadata-limit", "100kb")

@@ -6,7 +6,6 @@ import pytest
 import tiers
 from harness import REDIS, Server, Workspace, poll
 from proxies import PlainClient
-from releases import V0_4, with_0_4
 from replicas import offset
 from sites import AOF, Site, Sites, call, pipeline
 
@@ -319,10 +318,8 @@ def test_founding_waits_for_a_promotable_replica_without_the_name(space: Workspa
         assert primary.info("stats")["sync_full"] == 1
 
 
-@pytest.mark.parametrize("source", ["redis", with_0_4("0.4.0")])
-def test_other_primaries_ignore_a_replicas_site_name(space: Workspace, source: str) -> None:
-    program = REDIS if source == "redis" else str(V0_4 / "holdfast-node")
-    primary = space.node("primary", "repl-diskless-sync-delay 0\n", kind=program)
+def test_other_primaries_ignore_a_replicas_site_name(space: Workspace) -> None:
+    primary = space.node("primary", "repl-diskless-sync-delay 0\n", kind=REDIS)
     replica = space.node("replica", f"site-name paris\nreplica-priority 0\nreplicaof 127.0.0.1 {primary.port}\n")
     for name in ("lyon", ""):
         call(primary, "SET", "key", name)

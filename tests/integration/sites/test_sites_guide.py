@@ -2,7 +2,6 @@
 
 import contextlib
 import os
-import pathlib
 import re
 import shutil
 import subprocess
@@ -16,7 +15,7 @@ import yaml
 from guides import follow, section
 from harness import BIN, ROOT, Server, Workspace, free_port, patience, poll
 from helm_chart import render
-from releases import PREVIOUS, V0_4, with_0_4
+from releases import PREVIOUS
 
 pytestmark = pytest.mark.ours
 PAGE = "docs/operating/active-active.md"
@@ -89,15 +88,14 @@ def inspecting(space: Workspace, file: os.PathLike) -> Iterator[redis.Redis]:
         yield client
 
 
-@pytest.mark.parametrize("release", [pytest.param(PREVIOUS or BIN, id="previous"), with_0_4(V0_4, id="0.4.0")])
-def test_a_site_is_retired_and_rolled_back(reader: Reader, release: pathlib.Path) -> None:
+def test_a_site_is_retired_and_rolled_back(reader: Reader) -> None:
     reader.tokyo("SET", "last", 1)
     reader.follow("Retire a site")
     assert reader.paris("GET", "last") == reader.virginia("GET", "last") == "1"
     reader.assert_rounds_advance()
     reader.follow("Upgrade and roll back", rewrite=False)  # These commands edit the file.
     reader.tokyo.node.stop()
-    reader.tokyo.start(kind=f"{release}/holdfast-node")
+    reader.tokyo.start(kind=f"{PREVIOUS or BIN}/holdfast-node")
     assert reader.tokyo("MGET", "old", "last") == ["1", "1"] and reader.tokyo("PFADD", "refused at a site", 1)
 
 

@@ -13,7 +13,6 @@ from deployments import Refused
 from differential import Bare
 from harness import BIN, REDIS, Server, Workspace, free_port, patience, poll
 from proxies import PlainClient, ThreadedServer
-from releases import V0_4, with_0_4
 from sites import CACHE, Relay, Sites, call, pipeline
 
 pytestmark = pytest.mark.ours
@@ -113,9 +112,8 @@ def test_a_tls_mismatch_is_logged(space: Workspace, encrypts: bool) -> None:
     dialing(space, peer.port).wait_log("Site link to virginia: .*" + ("certificate" if encrypts else "(?i:tls)"))
 
 
-@pytest.mark.parametrize("program", [REDIS, with_0_4(f"{V0_4}/holdfast-node", id="0.4.0")])
-def test_a_server_without_sites_is_recognized(space: Workspace, program: str) -> None:
-    node = dialing(space, space.node("virginia", CACHE, kind=program).port)
+def test_a_server_without_sites_is_recognized(space: Workspace) -> None:
+    node = dialing(space, space.node("virginia", CACHE, kind=REDIS).port)
     node.wait_log("does not support sites")
     assert call(node, "SET", "key", 1) == "OK"
 

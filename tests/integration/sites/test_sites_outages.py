@@ -71,7 +71,6 @@ def assert_results(site: Site) -> None:
 def test_the_metadata_stays_level_during_an_outage(space: Workspace) -> None:
     with Sites(space, AOF + "appendfsync everysec\nsite-metadata-limit 2mb\nsite-start-timeout 100\n", paris="pair", virginia="node") as sites:
         paris, virginia = sites.start()
-        sites.wait_merge_version(2)
         syncs = virginia.info()["site_syncs"]
         pipeline(paris.entry, [each.before for each in WORKLOADS.values()])
         sites.wait_settled()
@@ -137,7 +136,6 @@ def assert_whole(sites: Sites, use: str, value: Callable[[Kind], object], expiry
 def test_a_concurrent_write_or_refresh_cancels_an_eviction(space: Workspace) -> None:
     with Sites(space, EVICTING, paris="pair", virginia="pair") as sites:
         paris, virginia = sites.start()
-        sites.wait_merge_version(2)
         for use in "written", "refreshed", "idle":
             run_on_keys(paris, use, lambda kind: kind.create)
             run_on_keys(paris, use, lambda _: ("EXPIREAT", EXPIRY))
@@ -156,7 +154,6 @@ def test_a_freed_key_returns_if_the_absent_site_has_extended_it(space: Workspace
     with Sites(space, paris="pair", virginia="pair") as sites:
         clock = WrongClock(space)
         paris, virginia = sites.start(env=clock.env)
-        sites.wait_merge_version(2)
         for use in "refreshed", "idle":
             run_on_keys(paris, use, lambda kind: kind.create)
             run_on_keys(paris, use, lambda _: ("EXPIRE", 3600))

@@ -157,7 +157,7 @@ def test_a_message_that_the_proxy_could_repeat_does_not_leave_a_strict_site(spac
 
 
 @needs_previous
-def test_a_site_of_the_previous_release_links_and_is_named_if_it_gets_no_messages(space: Workspace) -> None:
+def test_a_site_of_the_previous_release_gets_messages(space: Workspace) -> None:
     with Sites(space) as sites:
         paris, virginia = sites
         paris.conf = FORWARD
@@ -166,4 +166,4 @@ def test_a_site_of_the_previous_release_links_and_is_named_if_it_gets_no_message
         sites.wait_linked()
         pipeline(paris.entry, [("PUBLISH", "news", 1), ("SET", "key", 1)])
         sites.wait_settled()
-        assert counts(paris) == ((0, 0, 1, "virginia") if paris.peer(virginia)["protocol"] == 1 else (1, 0, 0, ""))
+        assert counts(paris) == (1, 0, 0, "")

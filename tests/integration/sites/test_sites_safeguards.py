@@ -167,7 +167,6 @@ def test_no_event_at_the_losing_cache_empties_the_other_and_its_nodes_pass_on_wh
     sessions, deleted = [f"session:{index}" for index in range(100)], ["linked", "streamed", "handed over", "synced"]
     with Sites(space, CACHE + "site-metadata-limit 1mb\nsite-start-timeout 100\n", paris="node", virginia="pair") as sites:
         paris, virginia = sites.start()
-        sites.wait_merge_version(2)
         pipeline(paris.entry, [("SET", key, "old", "EX", 3000) for key in sessions + deleted])
         sites.wait_settled()
         with sites.partition(paris):
@@ -194,7 +193,6 @@ def test_no_event_at_the_losing_cache_empties_the_other_and_its_nodes_pass_on_wh
 def test_a_restart_of_the_losing_cache_does_not_empty_the_other(space: Workspace, has_file: bool) -> None:
     with Sites(space, CACHE + "site-start-timeout 100\n") as sites:
         paris, virginia = sites.start()
-        sites.wait_merge_version(2)
         paris("MSET", "untouched", "old", "deleted", "old")
         sites.wait_settled()
         with sites.partition(paris):
@@ -345,7 +343,7 @@ def test_a_persistent_site_with_a_mistaken_policy_forgets_no_peer(space: Workspa
 def test_a_replica_of_the_previous_release_follows_a_cache_that_has_forgotten_its_peer(space: Workspace) -> None:
     with Sites(space, CACHE, paris="node", virginia="pair") as sites:
         paris, virginia = sites.all
-        virginia.start_node(0, "--site-merge-version", 1)
+        virginia.start_node(0)
         virginia.start_node(1, kind=f"{PREVIOUS}/holdfast-node")
         virginia.wait_whole()
         paris.start()

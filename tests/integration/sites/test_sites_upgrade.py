@@ -1,18 +1,22 @@
-"""Sites stay together through an upgrade. A relay makes this release announce the versions of a later one."""
+"""Sites stay together through an upgrade. A relay makes this release announce the versions of another one."""
 
+import itertools
 import re
 import socket
 
 import pytest
 
+import tiers
 from harness import Workspace, poll
 from proxies import encode
-from sites import AOF, Relay, Site, Sites
+from releases import PREVIOUS, needs_previous
+from site_files import FORMATS, assert_merged, write_apart, write_shared
+from sites import AOF, Relay, Site, Sites, pipeline
 
 pytestmark = pytest.mark.ours
 
 
-class LaterRelease(Relay):
+class OtherRelease(Relay):
     """Rewrites the greeting of either the caller or the callee, with other versions and a field that this release does not know."""
 
     def __init__(self, target: int, is_caller: bool, versions: list[int]) -> None:
@@ -78,14 +82,62 @@ def test_a_rolling_restart_of_all_sites_needs_no_sync(space: Workspace, shape: s
         assert not (paris.proxy and load.errors)
 
 
-def test_a_later_release_links_only_while_it_speaks_this_protocol(space: Workspace) -> None:
+@needs_previous
+@pytest.mark.parametrize("shape, form", [("pair", "aof"), tiers.long("pair", "rdb"), tiers.long("pair", "commands"), tiers.long("strict", "aof")])
+def test_sites_are_upgraded_and_rolled_back_with_unmerged_writes(space: Workspace, shape: str, form: str) -> None:
+    old = f"{PREVIOUS}/holdfast-node"
+    with Sites(space, FORMATS[form] + "site-start-timeout 100\n", paris=shape, virginia="node") as sites:
+        paris, virginia = sites.start(kind=old)
+        nodes = [*((paris, paris.nodes.index(node)) for node in [*paris.replicas, paris.primary]), (virginia, 0)]
+        with sites.load() as load:
+            for program, (site, index) in itertools.product([None, old], nodes):
+                pipeline(paris.entry, [("DEL", "hash", "list", "zset", "json"), ("SELECT", 15), ("DEL", "set", "queue")])
+                write_shared(paris)
+                assert paris("SITE", "WAIT", 60_000) == 1
+                with sites.partition(paris):
+                    write_apart(paris, virginia)
+                    assert site.nodes[index].stop() == 0
+                    site.start_node(index, kind=program)
+                    site.wait_whole()
+                    before = syncs(sites)
+                sites.wait_linked()
+                assert [each("SITE", "WAIT", 60_000) for each in sites] == [1, 1]
+                for each in sites:
+                    assert_merged(each)
+                assert syncs(sites) == before
+                assert all(node.info("sites")["site_merge_version"] == 2 for each in sites for node in each.running())
+        sites.wait_settled()
+        load.assert_counted(paris)
+
+
+@needs_previous
+def test_a_site_of_the_previous_release_may_still_write_merge_version_1(space: Workspace) -> None:
+    with Sites(space) as sites:
+        paris, virginia = sites
+        paris.start_node(0, "--site-merge-version", 1, kind=f"{PREVIOUS}/holdfast-node")
+        virginia.start()
+        sites.wait_linked()
+        write_shared(paris)
+        sites.wait_settled()
+        with sites.partition(paris):
+            write_apart(paris, virginia)
+            virginia("RPUSH", "inbox", "unseen")
+            paris("RPUSH", "inbox", "seen")
+            paris("DEL", "inbox")
+        sites.wait_settled()
+        assert_merged(virginia)
+        assert not virginia("EXISTS", "inbox")  # In version 1, DEL also removes the earlier elements that it has not seen.
+
+
+@pytest.mark.parametrize("refused, oldest", [([4, 5], "paris"), ([1, 1], "virginia")], ids=["later", "earlier"])
+def test_another_release_links_only_while_it_speaks_this_protocol(space: Workspace, refused: list[int], oldest: str) -> None:
     with Sites(space, AOF) as sites:
         paris, virginia = sites
         versions = [3, 4]
         for relay in sites.relays(paris):
             relay.close()
-        paris.relays["virginia"] = [LaterRelease(virginia.ports[0], False, versions)]
-        virginia.relays["paris"] = [LaterRelease(paris.ports[0], True, versions)]
+        paris.relays["virginia"] = [OtherRelease(virginia.ports[0], False, versions)]
+        virginia.relays["paris"] = [OtherRelease(paris.ports[0], True, versions)]
         sites.start()
         assert all(relay.rewritten for relay in sites.relays(paris))
         assert paris.peer(virginia)["protocol"] == 3
@@ -93,10 +145,11 @@ def test_a_later_release_links_only_while_it_speaks_this_protocol(space: Workspa
 
         with sites.load() as load:
             with sites.partition(paris):
-                versions[:] = [4, 5]
+                versions[:] = refused
             for site in sites:
-                site.primary.wait_log("site virginia speaks protocol versions 4 to 5, but site paris speaks 2 to 3; upgrade site paris")
-            poll(lambda: "upgrade site paris" in paris.peer(virginia)["reason"], 20, "INFO names the remedy")
+                site.primary.wait_log(f"site virginia speaks protocol versions {refused[0]} to {refused[1]}, but site paris speaks 2 to 3; "
+                                      f"upgrade site {oldest}")
+            poll(lambda: f"upgrade site {oldest}" in paris.peer(virginia)["reason"], 20, "INFO names the remedy")
             assert paris.peer(virginia)["state"] == "connecting"
             load.wait_writes()
 

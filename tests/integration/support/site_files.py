@@ -96,7 +96,6 @@ def main(path: str) -> None:
                 clock = WrongClock(space)
                 clock.set_ahead(WRITTEN_AT - int(time.time()))
                 paris, virginia = sites.start(env=clock.env)
-                sites.wait_merge_version(2)
                 write_shared(paris)
                 write_version_2(sites)
                 with sites.partition(paris):

@@ -321,10 +321,6 @@ class Sites:
     def wait_linked(self, *sites: Site) -> None:
         self.wait_state("linked", *sites)
 
-    def wait_merge_version(self, version: int) -> None:
-        nodes = [node for site in self.all for node in site.running()]
-        poll(lambda: all(node.info("sites")["site_merge_version"] == version for node in nodes), 60, f"merge version {version} is in use", 0.05)
-
     def wait_converged(self, *sites: Site) -> None:
         """Waits until all running nodes have the same data."""
         nodes = [node for site in sites or self.all for node in site.running()]

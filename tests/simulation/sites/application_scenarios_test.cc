@@ -363,30 +363,5 @@ TEST(SitesScenario, ADeletionThatIsOvertakenStillRemovesAnOldElement) {
   }
 }
 
-TEST(SitesScenario, MergeVersion2BeginsWithTheLastUpgradeAndCanBeLeftAgain) {
-  play({.sites = 3, .faults = Faults::failovers}, [](Scenario& s) {
-    const auto run_version = [&](int site, int version) {
-      s.sites[site].options.protocol_version = s.sites[site].options.merge_version = version;
-      s.restart(site, s.at(site).replica);
-      s.settle();
-      for (const int each : {a, b, c}) set_field(s, each, site_name(each));
-      s.pass(Seconds(1));
-    };
-    s.configure([](SiteOptions& options) { options.protocol_version = options.merge_version = 1; });
-    s.settle();
-    for (const int site : {a, b, c}) {
-      s.expect(!s.state(a).needs_version_2());
-      run_version(site, 2);
-    }
-    s.expect(s.state(a).merge_version == 2 && s.state(c).merge_version == 2);
-    s.sites[b].options.merge_version = 1;
-    s.machine(b).configure(s.sites[b].options);
-    s.run_until([&] { return !s.state(b).needs_version_2(); });
-    s.pass(Seconds(1));
-    run_version(b, 1);
-    s.settle();
-  });
-}
-
 }  // namespace
 }  // namespace holdfast::simulation::sites

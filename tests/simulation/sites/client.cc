@@ -101,11 +101,10 @@ void use_cart(Primary& primary) {
   command.put({CellType::hash, world.pick({"v", "w", "x", "y", "z"})}, std::to_string(world.oracle.size()));
 }
 
-// An eviction of merge version 1 cannot be cancelled.
 void look_up(Primary& primary) {
   const bool exists = primary.data.store.find(kPopularKey) != nullptr;
   if (primary.site != 0) {
-    if (exists && primary.data.state.merge_version >= 2) Command(primary, kPopularKey).evict();
+    if (exists) Command(primary, kPopularKey).evict();
     return;
   }
   if (!exists) set_string(primary, kPopularKey, "page");
@@ -139,12 +138,6 @@ void record_flush(Primary& primary, int db) {
     const bool has_own_clear = data.store.open(key).header() != before;
     if (has_own_clear && before.empty() && must_be_compact) world.fail("a flush adds metadata for key '{}'", key.name);
     if (!has_own_clear && flushed_at == 0) continue;
-    // Merge version 1 removes recently written cells by puts.
-    for (const auto& [cell, metadata] : unsettled_cells(data, key)) {
-      if (metadata.put && metadata.put->stamp.time > began)
-        primary.note_client_write(
-            key, {.kind = Write::Kind::put, .stamp = metadata.put->stamp, .cell = cell, .by_time = true});
-    }
     primary.note_client_write(key, {.kind = Write::Kind::clear, .flushed_at = has_own_clear ? 0 : flushed_at});
   }
 }
@@ -196,21 +189,11 @@ size_t Command::note(Write write) {
   World& world = primary_.world;
   if (world.traced()) {
     constexpr const char* kKinds[] = {"put", "add", "clear", "expire", "evict"};
-    world.note("{} writes {}: {} {} at {} in round {} of version {}, leaving {}", primary_.label, key_.name,
+    world.note("{} writes {}: {} {} at {} in round {}, leaving {}", primary_.label, key_.name,
                kKinds[static_cast<int>(write.kind)], write.cell.type == CellType::list ? "" : write.cell.name,
-               write.stamp.time, primary_.data.state.round, primary_.data.state.merge_version,
-               describe(primary_.data.store.find(key_)));
+               write.stamp.time, primary_.data.state.round, describe(primary_.data.store.find(key_)));
   }
-  write.by_time = !has_version_2();
   return primary_.note_client_write(key_, std::move(write));
-}
-
-// Merge version 1 removes recently written cells by puts, which also win over earlier puts that have not arrived.
-void Command::note_discard(bool evicts) {
-  for (const auto& [cell, metadata] : unsettled_cells(primary_.data, key_)) {
-    if (!has_version_2() && store_.value(cell)) note({Write::Kind::put, editor_->stamp(), cell});
-  }
-  note({.kind = Write::Kind::clear, .evicts = evicts});
 }
 
 bool Command::open(CellType type) {
@@ -219,7 +202,7 @@ bool Command::open(CellType type) {
   const KeyHeader header = load_header(store_.header(), primary_.data.state.horizon());
   const bool follows_eviction = header.eviction && header.eviction->time > header.clear.value_or(Clear()).repetition;
   const bool discards = follows_eviction ? header.expiry && now_ > *header.expiry : !header.clear;
-  if (store_.type() || discards || (header.types_written & ~bit_of(type)) != 0) note_discard();
+  if (store_.type() || discards || (header.types_written & ~bit_of(type)) != 0) note({Write::Kind::clear});
   editor_->create(type);
   if (store_.type()) store_.remove_key();
   note({Write::Kind::expire, editor_->stamp()});
@@ -261,18 +244,18 @@ void Command::remove() {
   const CellType type = store_.type().value_or(CellType::string);
   editor_->clear();
   if (store_.type()) store_.remove_key();
-  note({Write::Kind::clear, has_version_2() ? Stamp() : stamp});
-  if (has_version_2() && type <= CellType::json) note({Write::Kind::put, stamp});
+  note({Write::Kind::clear});
+  if (type <= CellType::json) note({Write::Kind::put, stamp});
 }
 
 void Command::evict() {
-  has_version_2() ? void(note({Write::Kind::evict})) : note_discard(true);
+  note({Write::Kind::evict});
   editor_->evict();
   if (store_.type()) store_.remove_key();
 }
 
 void Command::discard() {
-  note_discard();
+  note({Write::Kind::clear});
   editor_->discard();
   if (store_.type()) store_.remove_key();
 }

@@ -38,8 +38,6 @@ class Command {
 
  private:
   size_t note(Write write);
-  void note_discard(bool evicts = false);
-  bool has_version_2() const { return primary_.data.state.merge_version >= 2; }
 
   Primary& primary_;
   const Key key_;

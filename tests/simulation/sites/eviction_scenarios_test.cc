@@ -158,7 +158,7 @@ TEST(SitesScenario, ACancelledEvictionRestoresACounterThatBeganAfterADeletion) {
   });
 }
 
-// The third site learns of the deletion from another write before it gets the eviction, which the deletion has left as it was.
+// The third site learns of the deletion from another write before it gets the eviction.
 TEST(SitesScenario, AnEvictionIsNotCancelledAfterItsKeyWasDeleted) {
   play_linked({.sites = 3, .faults = Faults::network, .window = 4}, [](Scenario& s) {
     s.advance_to(s.state(a).round + 6);
@@ -170,8 +170,6 @@ TEST(SitesScenario, AnEvictionIsNotCancelledAfterItsKeyWasDeleted) {
       s.turn(Millis(10));
     }
     Command(s.at(a), kCart).evict();
-    s.configure([](SiteOptions& options) { options.merge_version = 1; });
-    s.run_until([&] { return s.state(a).merge_version == 1; });
     Command(s.at(a), kCart).discard();
     s.turn();
     set_field(s, b, "owner");
@@ -248,27 +246,6 @@ TEST(SitesScenario, ASettledRemovalDoesNotPreventARestoration) {
   }
 }
 
-TEST(SitesScenario, AWriteThatMergeVersion1HasReplacedDoesNotEndARestoration) {
-  play({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
-    s.configure([](SiteOptions& options) { options.merge_version = 1; });
-    s.settle();
-    for (const char* field : {"owner", "tea"}) set_field(s, c, field);
-    s.pass(Millis(200));
-    s.paths[a][c] = s.paths[b][c] = Path::blocked;
-    set_field(s, a, "tea", "2");
-    s.configure([](SiteOptions& options) { options.merge_version = 2; });
-    s.run_until([&] { return s.state(a).merge_version == 2 && s.state(b).merge_version == 2; });
-    Command(s.at(a), kCart).expire(Seconds(3600));
-    Command(s.at(b), kCart).evict();
-    s.pass(Seconds(1));
-    s.partition(a, c);
-    s.partition(b, c);
-    s.pass(Seconds(11));  // The site links close, so that the third site gets only the result.
-    s.settle();
-    s.expect(size_at(s, c, kCart) == 2);
-  });
-}
-
 // The other site's later clear hides this site's, and a second eviction follows before anything is sent.
 TEST(SitesScenario, ACancelledEvictionDoesNotCountADeletedIncrement) {
   play_linked({.faults = Faults::network}, [](Scenario& s) {
@@ -293,16 +270,15 @@ TEST(SitesScenario, ACancelledEvictionDoesNotCountADeletedIncrement) {
   });
 }
 
-TEST(SitesOracle, AnEvictedFieldMayReturnAfterAnEvictionOfVersion1ButNotAfterAnotherClear) {
-  for (const bool evicts : {false, true}) {
-    MemoryStore store;
-    store.values[OwnedKey(kCart)] = {.type = CellType::hash, .cells = {{"tea", "1"}}};
-    Oracle oracle;
-    Writes known = oracle.note_founding(store);
-    oracle.note(kCart, {.kind = Write::Kind::evict}, known);
-    oracle.note(kCart, {.kind = Write::Kind::clear, .evicts = evicts}, known);
-    EXPECT_EQ(oracle.check(store, known, WallTime()).has_value(), evicts);
-  }
+TEST(SitesOracle, AnEvictedFieldMayReturnButNotAfterAClear) {
+  MemoryStore store;
+  store.values[OwnedKey(kCart)] = {.type = CellType::hash, .cells = {{"tea", "1"}}};
+  Oracle oracle;
+  Writes known = oracle.note_founding(store);
+  oracle.note(kCart, {.kind = Write::Kind::evict}, known);
+  EXPECT_TRUE(oracle.check(store, known, WallTime()));
+  oracle.note(kCart, {.kind = Write::Kind::clear}, known);
+  EXPECT_FALSE(oracle.check(store, known, WallTime()));
 }
 
 }  // namespace

@@ -29,7 +29,7 @@ class RandomHistory : public World {
     if (chance(0.1)) configure([&](SiteOptions& options) { options.never_evicts = chance(0.5); });
     if (chance(0.25)) {
       for (Site& site : sites) {
-        if (chance(0.6)) site.options.protocol_version = site.options.merge_version = pick({1, 1, 2});
+        if (chance(0.6)) site.options.protocol_version = kOldestProtocolVersion;
       }
       configure([](SiteOptions&) {});
     }
@@ -65,7 +65,7 @@ class RandomHistory : public World {
     for (Site& site : sites) site.skew = between(founded_ ? -most_skew_ : 0, founded_ ? most_skew_ : 0);
     if (founded_ && chance(0.3)) lose_site(any_site());
     for (int step = 0; step < steps && !failed(); ++step) {
-      if (founded_ && chance(0.02)) change_version(any_site());
+      if (founded_ && chance(0.02)) upgrade(any_site());
       if (step < 2 || chance(fault_rate)) inject_fault();
       run_for(between(1, longest_step));
       for (ModelPrimary* primary : processes()) run_process(*primary, load);
@@ -88,21 +88,13 @@ class RandomHistory : public World {
     }
   }
 
-  // A site of an earlier release is upgraded with its unmerged writes. A current one may prepare for a rollback, and give that up.
-  void change_version(int site) {
-    SiteOptions& options = sites[site].options;
-    if (options.protocol_version < kProtocolVersion) {
-      note("{} is upgraded", site_name(site));
-      ++options.protocol_version;
-      options.merge_version = 2;
-      at(site).replica_absent = false;
-      at(site).replicate();
-      restart(site, at(site).replica);
-    } else if (options.merge_version < 2 || chance(0.1)) {
-      options.merge_version = 3 - options.merge_version;
-      note("{} allows merge version {}", site_name(site), options.merge_version);
-      at(site).machine->configure(options);
-    }
+  // A site of the previous release is upgraded with its unmerged writes.
+  void upgrade(int site) {
+    if (std::exchange(sites[site].options.protocol_version, kProtocolVersion) == kProtocolVersion) return;
+    note("{} is upgraded", site_name(site));
+    at(site).replica_absent = false;
+    at(site).replicate();
+    restart(site, at(site).replica);
   }
 
   void run_process(ModelPrimary& primary, double load) {

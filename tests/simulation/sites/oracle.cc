@@ -120,13 +120,7 @@ Oracle::Removals Oracle::removals_of(const History& history, const Writes& known
     if (write.kind == Kind::put && write.cell.type == CellType::string && !write.value)
       removals.string_removed = write.stamp;
     if (write.kind == Kind::evict) removals.evicted |= write.seen;
-    if (write.kind != Kind::clear) continue;
-    removals.up_to = write.stamp.time;
-    Writes taken = write.seen;
-    for (const size_t earlier : write.evicts ? known_of(history, write.seen & known) : std::vector<size_t>()) {
-      if (writes_[earlier].kind == Kind::evict) taken &= ~writes_[earlier].seen;
-    }
-    removals.cleared |= taken;
+    if (write.kind == Kind::clear) removals.cleared |= write.seen;
   }
   return removals;
 }
@@ -152,18 +146,14 @@ Result<Oracle::Promise> Oracle::promised(const History& history, Cell cell, cons
     const Write& put = writes_[number];
     if (put.kind != Kind::put) continue;
     if (cell.type == CellType::json) may_have_lost |= put.stamp < removals.string_removed;
-    const bool is_gone = decided || removals.cleared[number] || put.stamp.time <= removals.up_to;
+    const bool is_gone = decided || removals.cleared[number];
     if (!is_gone && (!overwritten[number] || may_return[number]) && (put.value || !is_element)) {
       promise.bases.push_back(put.value);
       decided = !removals.evicted[number] && !overwritten[number] && !may_have_lost && (put.value || !history.pruned);
       promise.certain_puts.set(number, decided);
     }
     // If this put has met an earlier one at some site, it has replaced that one there, whatever became of it later.
-    may_have_lost |= put.value || !is_element || put.by_time;
-    if (put.by_time && !decided && !removals.evicted[number]) {
-      promise.bases.emplace_back();
-      decided = true;
-    }
+    may_have_lost |= put.value || !is_element;
     // A collection is restored whole, so it gets the old value of an element whose new one was evicted.
     if (put.value && is_element && removals.evicted[number]) may_return |= put.seen;
     overwritten |= put.seen;

@@ -5,8 +5,7 @@
 //   - A put or increment that no removal has seen is still there, unless a later concurrent put has replaced it.
 //   - An eviction leaves what it has not seen. If there is such a write, the key keeps everything that this write had seen,
 //     unless it has been deleted or created concurrently.
-//   - An eviction of merge version 1 cannot be cancelled, but an earlier one of version 2 still can be.
-//   - A string's deletion, and every put or DEL of merge version 1, also removes what is earlier by the clock.
+//   - A string's deletion also removes what is earlier by the clock.
 #pragma once
 
 #include <bitset>
@@ -31,14 +30,12 @@ struct Write {
   enum class Kind : uint8_t { put, add, clear, expire, evict };
 
   Kind kind;
-  Stamp stamp;  // A clear with time 0 removes only what it has seen.
+  Stamp stamp;
   OwnedCell cell{kStringCell};
   std::optional<std::string> value;
   double amount = 0;
   std::optional<WallTime> expiry;
   Writes seen;
-  bool by_time = false;       // It is a put of merge version 1.
-  bool evicts = false;        // It is a clear that stands for an eviction of merge version 1.
   HybridTime flushed_at = 0;  // It is a clear that has no metadata of its own, because this flush stands for it.
 };
 
@@ -74,7 +71,6 @@ class Oracle {
   };
   // What the known clears and evictions of a key have taken.
   struct Removals {
-    HybridTime up_to = 0;
     Stamp string_removed;  // which may have been a DEL
     Writes cleared, evicted;
   };

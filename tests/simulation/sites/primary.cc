@@ -16,25 +16,10 @@ std::vector<OwnedKey> keys_with_metadata(Dataset& data) {
   return keys;
 }
 
-// Returns whether 0.5.0 would refuse the bytes of an entry that has not settled. Their first number names their parts.
-bool has_metadata_of_version_2(Dataset& data) {
-  constexpr uint64_t kOldHeaderParts = 0xfff, kOldCellParts = 7;
-  const Round horizon = data.state.horizon();
-  return std::ranges::any_of(keys_with_metadata(data), [&](Key name) {
-    KeyStore& key = data.store.open(name);
-    if (Decoder(key.header()).number() > kOldHeaderParts && !is_settled_header(key.header(), horizon)) return true;
-    for (const Cell cell : key.cells_with_metadata()) {
-      const std::string_view bytes = key.cell_metadata(cell);
-      if (Decoder(bytes).number() > kOldCellParts && !load_metadata(bytes, cell.type, horizon).empty()) return true;
-    }
-    return false;
-  });
-}
-
 bool names_earlier_writes(std::string_view message, const SiteStore& store) {
   const auto parsed = parse_message(message, store);
   const Packet* packet = parsed ? std::get_if<Packet>(&*parsed) : nullptr;
-  return packet != nullptr && packet->routing && !packet->routing->relays && !packet->routing->after.empty();
+  return packet != nullptr && !packet->routing.relays && !packet->routing.after.empty();
 }
 
 // Returns the auxiliary fields of a snapshot.
@@ -239,10 +224,6 @@ void Primary::end_merge() {
   const Settings& settings = world.settings;
   const Writes arrived = arriving_on_->conveyed.front() & ~data.writes;
   world.is_out_of_order |= gives_up_order_;
-  if (world.sites[site].options.protocol_version < 2 && data.state.needs_version_2())
-    world.fail("{} runs 0.5.0, but its state needs merge version 2", label);
-  if (!data.state.needs_version_2() && has_metadata_of_version_2(data))
-    world.fail("{} shows merge version 1, but has metadata of version 2", label);
   data.writes |= arrived;
   // A restored value conveys no write, and changes nothing if it loses to another type.
   for (const Key key : {kMixedKey, kSoloKey}) note_removals(key);
@@ -279,7 +260,7 @@ void Primary::note_removals(Key key) {
     if (data.store.open(key).type() <= cell.type)
       world.fail("a merge removes a cell that has not lost to another type");
     ++world.outcome.type_conflicts;
-    note_own_write(key, {.kind = Write::Kind::put, .stamp = put->stamp, .cell = cell, .by_time = !put->removes});
+    note_own_write(key, {.kind = Write::Kind::put, .stamp = put->stamp, .cell = cell});
   }
 }
 

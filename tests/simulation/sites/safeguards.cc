@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/sites/merge_version.h"
 #include "tests/simulation/sites/world.h"
 
 namespace holdfast::simulation::sites {
@@ -61,9 +60,8 @@ void Safeguards::check_first_service(Primary& primary) {
 
 bool Safeguards::needs_compact_flush(const Primary& primary) {
   const SiteState& state = primary.data.state;
-  return state.merge_version >= 2 && std::ranges::all_of(state.reports, [](const auto& each) {
-           return (each.second.types & kReportsFlushes) != 0;
-         });
+  return std::ranges::all_of(state.reports,
+                             [](const auto& each) { return (each.second.types & kReportsFlushes) != 0; });
 }
 
 // With network faults alone, no other site deletes that key. After urgent pruning, an eviction cannot be cancelled.

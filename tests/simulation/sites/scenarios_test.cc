@@ -1,23 +1,10 @@
 // Scripted histories, for outcomes that the invariants leave open and for orders of events that seeds rarely produce.
 #include <gtest/gtest.h>
 
-#include "node/sites/merge_version.h"
 #include "tests/simulation/sites/scenario.h"
 
 namespace holdfast::simulation::sites {
 namespace {
-
-// In version 1, the script begins once no metadata of version 2 is left.
-void play_in_both_versions(const Settings& settings, const std::function<void(Scenario&)>& script) {
-  for (const int version : {1, 2}) {
-    play_linked(settings, [&](Scenario& s) {
-      s.configure([&](SiteOptions& options) { options.merge_version = version; });
-      s.run_until([&] { return s.state(a).needs_version_2() == (version == 2); });
-      s.settle();
-      script(s);
-    });
-  }
-}
 
 TEST(SitesScenario, TheLargestSiteFoundsOnceAllAreReachableAndReady) {
   play({.sites = 3, .cache = true}, [](Scenario& s) {
@@ -95,7 +82,8 @@ TEST(SitesScenario, TheSilenceTimeoutGrowsUntilACatchUpFinishes) {
 
 TEST(SitesScenario, CallersAreLimitedInNumberAndTime) {
   play_linked({.faults = Faults::network}, [](Scenario& s) {
-    std::vector<std::string> greetings{"garbage", encode_message(Greeting{4, 5, "a", 2})};
+    std::vector<std::string> greetings{"garbage", encode_message(Greeting{4, 5, "a", 2}),
+                                       encode_message(Greeting{1, 1, "a", 2})};
     for (WriterId writer = 0; writer < 20; ++writer)
       greetings.push_back(encode_message(Greeting{1, 2, "a", 2, 0, {1, writer}}));
     s.paths[b][a] = Path::blocked;
@@ -104,7 +92,8 @@ TEST(SitesScenario, CallersAreLimitedInNumberAndTime) {
     const auto is_open = [&](ConnectionId id) { return s.connections.at(id).callee != nullptr; };
     s.turn();
     s.expect(s.connections.at(calls[0]).wire.contains("malformed") &&
-             s.connections.at(calls[1]).wire.contains("versions 4 to 5"));
+             s.connections.at(calls[1]).wire.contains("versions 4 to 5") &&
+             s.connections.at(calls[2]).wire.contains("upgrade site a"));
     s.expect(std::ranges::count_if(calls, is_open) == Pairing::kMaxCallers && s.both_are(PeerState::linked));
     s.pass(kSilenceTimeout);
     s.expect(std::ranges::none_of(calls, is_open));
@@ -303,24 +292,23 @@ TEST(SitesScenario, ACrashDoesNotLeaveHalfOfADelete) {
 
 TEST(SitesScenario, ADividedKeyDoesNotBringBackAnExpiredValue) {
   for (const int sender : {a, c}) {
-    play_in_both_versions(
-        {.sites = 3, .faults = Faults::network, .whole_batches = false, .window = 1}, [&](Scenario& s) {
-          s.configure([](SiteOptions& options) { options.packet_bytes = 1; });
-          const auto create = [&](const std::string& value, std::optional<Millis> lifetime) {
-            Command command(s.at(a), kKey);
-            command.open(CellType::hash);
-            command.put(kField, value);
-            command.expire(lifetime);
-          };
-          s.paths[b][a] = s.paths[b][c] = Path::blocked;  // This stalls the rounds, so the first value does not settle.
-          s.paths[sender == a ? c : a][b] = Path::blocked;
-          create("old", Mesh::kLongestSilence + Seconds(2));
-          s.run_until([&] { return s.get(b) == "old"; });
-          s.run_until([&] { return s.get(b) == "missing"; });
-          create("new", std::nullopt);
-          s.run_until([&] { return s.get(b) != "missing"; });
-          s.expect(s.get(b) == "new");
-        });
+    play_linked({.sites = 3, .faults = Faults::network, .whole_batches = false, .window = 1}, [&](Scenario& s) {
+      s.configure([](SiteOptions& options) { options.packet_bytes = 1; });
+      const auto create = [&](const std::string& value, std::optional<Millis> lifetime) {
+        Command command(s.at(a), kKey);
+        command.open(CellType::hash);
+        command.put(kField, value);
+        command.expire(lifetime);
+      };
+      s.paths[b][a] = s.paths[b][c] = Path::blocked;  // This stalls the rounds, so the first value does not settle.
+      s.paths[sender == a ? c : a][b] = Path::blocked;
+      create("old", Mesh::kLongestSilence + Seconds(2));
+      s.run_until([&] { return s.get(b) == "old"; });
+      s.run_until([&] { return s.get(b) == "missing"; });
+      create("new", std::nullopt);
+      s.run_until([&] { return s.get(b) != "missing"; });
+      s.expect(s.get(b) == "new");
+    });
   }
 }
 
@@ -359,7 +347,7 @@ TEST(SitesScenario, AnOldPacketClosesTheSiteLinkUnlessALaterReportHasArrived) {
 // The losing write has the higher round, so for one round the winner's stamp has been dropped but the loser's has not.
 TEST(SitesScenario, APacketThatAThirdSiteHasOvertakenIsSkipped) {
   for (Round delay = kRoundsKept - 2; delay <= kRoundsKept; ++delay) {
-    play_in_both_versions({.sites = 3, .faults = Faults::network}, [&](Scenario& s) {
+    play_linked({.sites = 3, .faults = Faults::network}, [&](Scenario& s) {
       s.set(a, "old");
       s.settle();
       s.pass(Seconds(1));

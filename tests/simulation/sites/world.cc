@@ -219,7 +219,7 @@ void World::upgrade_refused_sites() {
     const auto says_so = [&](const PeerInfo& peer) { return peer.reason.contains("upgrade site " + options.name); };
     if (options.protocol_version == kProtocolVersion || std::ranges::none_of(at(site).machine->peers(), says_so))
       continue;
-    // A third site can begin version 2 before it hears of a newcomer that is syncing from another.
+    // A third site can flush before it hears of a newcomer that is syncing from another.
     const auto has_its_report = [&](Primary* other) {
       return other->site != site && other->data.state.report_of(options.name).number > 0;
     };
@@ -227,7 +227,6 @@ void World::upgrade_refused_sites() {
         at(site).data.state.exists() && (settings.sites == 2 || std::ranges::any_of(primaries(), has_its_report));
     if (settings.faults != Faults::disasters && is_member) fail("a member that runs an earlier release is refused");
     options.protocol_version = kProtocolVersion;
-    options.merge_version = 2;
     at(site).machine->configure(options);
   }
 }

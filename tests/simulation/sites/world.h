@@ -2,7 +2,6 @@
 //
 // Checked throughout:
 //   - Each machine's check_invariants() holds, and replicas and peers accept every byte that it produces.
-//   - A site that shows merge version 1 has no unsettled metadata that 0.5.0 cannot read. A site of 0.5.0 always shows it.
 //   - If batches fit into single packets, and no site has pruned or given up waiting for a slow site link, writes arrive in causal order, transactions arrive whole, and each site has
 //     what the oracle promises.
 //   - No uncommitted write leaves a strict site, and no clone gets more than a greeting.

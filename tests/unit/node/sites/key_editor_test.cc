@@ -79,15 +79,29 @@ TEST_F(SiteMerging, AConcurrentWriteCancelsAnEviction) {
   EXPECT_EQ(merged(), "");
 }
 
-TEST_F(SiteMerging, InVersion1DeletionRemovesUnseenPutsButEvictionDoesNot) {
-  early.state.merge_version = late.state.merge_version = 1;
-  early.set(kX, "deleted");
-  late.edit().clear();
-  EXPECT_EQ(merged(), "");
+TEST_F(SiteMerging, AStoredDeletionOfMergeVersion1RemovesWhatIsEarlierByTheClock) {
+  early.set(kX, "unseen");
+  std::string header;
+  put_header(header, {.clear = Clear{late.state.clock.issue(late.wall), 0, late.state.round}});
+  late.store.open(kKey).set_header(header);
+  late.outbox.restart();
+  early.wall += Seconds(2);
+  early.set(kY, "later");
+  EXPECT_EQ(merged(), "later");
+}
+
+TEST_F(SiteMerging, AStoredRemovalOfMergeVersion1ReplacesAnEarlierPutThatItHasNotSeen) {
   early.set(kY, "kept");
-  late.wall += Seconds(1);
-  late.edit().evict();
+  merged();
+  early.set(kX, "unseen");
+  const Stamp stamp{late.state.clock.issue(late.wall), late.context.writer, late.state.round};
+  std::string metadata;
+  put_metadata(metadata, {.put = Put{stamp}, .floor = stamp});
+  late.store.open(kKey).set_cell_metadata(kX, metadata);
+  late.outbox.restart();
   EXPECT_EQ(merged(), "kept");
+  early.set(kX, "again ");
+  EXPECT_EQ(merged(), "again kept");
 }
 
 TEST_F(SiteMerging, ListsKeepAllPushesAroundTheirFoundingElements) {
@@ -127,16 +141,6 @@ TEST_F(SiteMerging, ANewStringWithAnExpiryHasAShortHeader) {
   }
   EXPECT_EQ(early.store.metadata_bytes(), 31);
   EXPECT_FALSE(early.store.open(kKey).has_cell_metadata());
-}
-
-TEST_F(SiteMerging, AStringCreatedDuringTheReturnToVersion1HasAHeaderThatThePreviousReleaseReads) {
-  constexpr uint64_t kPartsOfThePreviousRelease = 0xfff;
-  early.state.merge_version = late.state.merge_version = 1;
-  ASSERT_TRUE(early.state.needs_version_2());
-  early.set(kStringCell, "new");
-  EXPECT_EQ(merged(), "new");
-  for (TestSite* site : {&early, &late})
-    EXPECT_LE(Decoder(site->store.open(kKey).header()).number(), kPartsOfThePreviousRelease);
 }
 
 TEST_F(SiteMerging, AWriteToALargeKeyTouchesOnlyItsCell) {

@@ -14,9 +14,7 @@ inline constexpr Key kKey{0, "key"};
 struct TestSite {
   static constexpr Round kFirstRound = 100'000'000;  // after four months of writes
 
-  explicit TestSite(WriterId writer, int merge_version = 2) {
-    state.merge_version = merge_version;
-    state.version_2_until = merge_version < 2 ? 0 : kFirstRound + 1;
+  explicit TestSite(WriterId writer) {
     context.writer = writer;
     wall += Millis(writer);
   }
