@@ -214,8 +214,16 @@ void KeyEditor::clear() {
 void KeyEditor::evict() {
   const Stamp seen = header_.expiry_stamp.value_or(Stamp());
   header_.eviction = EvictionStamp{stamp().time, context_.state.round, {seen.time, seen.writer}};
+  const uint8_t types = evicted_types();
   end_cells(Fate::evicted);
+  header_.types_written = types;
   context_.note_eviction(key_);
+}
+
+// A restored value could win against a new one of another type, so create() must know what an eviction has taken.
+uint8_t KeyEditor::evicted_types() const {
+  const std::optional<CellType> type = store_.type();
+  return type ? bit_of(*type) : header_.types_written;
 }
 
 // The repetition is a time, because it must also exceed that of a clear which was pruned here but not at a peer.

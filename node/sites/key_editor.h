@@ -8,7 +8,7 @@
 //   set the field;
 //
 // Only one editor exists at a time. A clear visits the key's cells that have metadata (see clear_index.h), and a conflict between
-// types visits the losing cells, and a cancelled eviction all cells. Everything else takes time in proportion to the cells that
+// types also the losing cells, and a cancelled eviction all cells. Everything else takes time in proportion to the cells that
 // it names. The merge is in key_merge.cc.
 #pragma once
 
@@ -114,6 +114,7 @@ class KeyEditor {
   // Calls `change` for each cell whose metadata a clear could change.
   void apply_clear(const CellChanger& change);
   void end_cells(Fate fate);
+  uint8_t evicted_types() const;
 
   // --- The merge.
   struct Merge {
@@ -133,6 +134,7 @@ class KeyEditor {
   void restore(CellMetadata& metadata);
   void store_value(Cell cell, std::optional<std::string_view> value);
   void remove_deleted_document();
+  void end_replaced_types();
   void resolve_types();
 
   EditContext& context_;

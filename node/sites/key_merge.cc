@@ -3,6 +3,7 @@
 // A site that gets an eviction still has the key's values. If it also has a write that the evicting site had not seen, or
 // has recently read the key, it keeps them, and sends them to all sites again as restorations.
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "node/sites/cell_merge.h"
@@ -38,7 +39,11 @@ void KeyEditor::merge(const KeyChange& theirs, const Outbox* source, bool refuse
     header_.eviction = header.eviction;
     changed_ = parts_.whole = true;
   }
-  if (clears || (merge.evicts && !merge.restores)) remove_old_values(clears);
+  if (clears || (merge.evicts && !merge.restores)) {
+    const uint8_t types = header_.is_evicted() ? evicted_types() : 0;
+    remove_old_values(clears);
+    header_.types_written = types;
+  }
   merge_expiry(header);
   HybridTime last_use = header.expiry_stamp ? header.expiry_stamp->time : 0;
   theirs.for_each_cell([&](const CellChange& cell) {
@@ -224,8 +229,50 @@ void KeyEditor::remove_deleted_document() {
   source_ = nullptr;
 }
 
+// A value whose removal was pruned must not win against the one that replaced it, or both would be lost. A writer that has
+// given the key another type has lost all of its earlier values, so those end here without waiting for that news.
+void KeyEditor::end_replaced_types() {
+  CellList cells = store_.cells_with_metadata();
+  cells.add(kStringCell);
+  // Visits the writes that make up a cell's value. A restoration says nothing about its writer's clients, and a put of
+  // merge version 1 may be a removal.
+  const auto for_each_write = [](const CellMetadata& metadata, const auto& visit) {
+    const std::optional<Put>& put = metadata.put;
+    if (put && !put->removes)
+      visit(put->implied || put->stamp == metadata.floor ? 0 : put->stamp.writer, put->stamp.time);
+    for (const Tally& tally : metadata.tallies) {
+      if (tally.counts()) visit(tally.writer, tally.made.count);
+    }
+  };
+  std::map<WriterId, std::pair<HybridTime, CellType>> last_writes;
+  for (const Cell cell : cells) {
+    for_each_write(load(cell), [&](WriterId writer, HybridTime time) {
+      last_writes[writer] = std::max(last_writes[writer], {time, cell.type});
+    });
+  }
+  for (const Cell cell : cells) {
+    CellMetadata metadata = load(cell);
+    size_t writes = 0, replaced = 0;
+    for_each_write(metadata, [&](WriterId writer, HybridTime) {
+      ++writes;
+      replaced += writer != 0 && last_writes[writer].second != cell.type ? 1 : 0;
+    });
+    if (replaced == 0 || replaced < writes) continue;
+    if (metadata.put) metadata.end_put(Fate::removed);
+    metadata.cancel_increments();
+    store_value(cell, std::nullopt);
+    save(cell, std::move(metadata));
+    source_ = nullptr;
+  }
+  std::erase_if(other_types_, [&](const auto& each) {
+    const CellMetadata metadata = load(each.first);
+    return !metadata.put && !metadata.has_increments();
+  });
+}
+
 // The losing cells are removed by writes of this site, which the source needs too.
 void KeyEditor::resolve_types() {
+  end_replaced_types();
   const auto lose = [&](Cell cell) {
     remove(cell);
     source_ = nullptr;

@@ -88,7 +88,7 @@ struct KeyHeader {
   // This outlives the key, because a concurrent write at another site may bring the key back with its old expiry.
   std::optional<WallTime> expiry;
   CellMetadata string;
-  uint8_t types_written = 0;  // a bit for each type of cell that has changed here since the clear; not sent to peers
+  uint8_t types_written = 0;  // a bit for each type that was changed or evicted here since the clear; not sent to peers
   std::optional<EvictionStamp> eviction;
 
   bool empty() const { return !clear && !eviction && !expiry_stamp && string.empty(); }

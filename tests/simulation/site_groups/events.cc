@@ -1,4 +1,5 @@
 // What happens to a group of a GroupedWorld. An event may leave processes stopped and networks partitioned.
+#include "tests/simulation/kit/excuses.h"
 #include "tests/simulation/site_groups/grouped_world.h"
 
 namespace holdfast::simulation::sites {
@@ -65,7 +66,7 @@ void GroupedWorld::lose_lagging_primary(Group& group) {
 }
 
 void GroupedWorld::detach_replica(Group& group) {
-  interruptions_ = 0;
+  if (interruptions_ > 0 && excuse("steady_links_beside_a_detached_replica")) interruptions_ = 0;
   recover();
   if (failed()) return;
   run_load(kHeartbeatInterval);

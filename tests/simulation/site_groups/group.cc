@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "tests/simulation/kit/excuses.h"
+
 namespace holdfast::simulation::sites {
 
 Group::Group(World& world, int site, bool joined, Persistence persistence, Millis down_after)
@@ -84,8 +86,8 @@ void Group::start_primary(size_t host) {
   }
   const Takeover takeover = *std::exchange(hosts_[host].takeover, Takeover::incomplete);
   const Site& own = world.sites[site];
-  if (takeover == Takeover::complete && world.settings.faults != Faults::disasters &&
-      !includes(data.writes, own.written & own.exported)) {
+  if (takeover == Takeover::complete && !includes(data.writes, own.written & own.exported) &&
+      !(world.settings.faults == Faults::disasters && excuse("complete_takeover_after_a_disaster"))) {
     fail("the takeover of n{} counts as complete, but other sites have writes that it is missing", host);
   }
   if (Primary* previous = newest_primary()) previous->role = Primary::Role::replaced;

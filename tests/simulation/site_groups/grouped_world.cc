@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "tests/simulation/kit/excuses.h"
+
 namespace holdfast::simulation::sites {
 
 Settings GroupedWorld::settings_of(uint64_t seed) {
@@ -91,7 +93,7 @@ void GroupedWorld::interrupt_something() {
   if (chance(0.4)) {
     note("the proxy link of {} is interrupted", groups_[site].name);
     proxies_[site].interrupt();
-  } else if (!event_.planned && chance(0.4)) {
+  } else if (chance(0.4) && !(event_.planned && excuse("steady_replication_at_a_site"))) {
     note("a replication link of {} is interrupted", groups_[site].name);
     groups_[site].sockets().reset_any();
   } else if (!connections.empty()) {
@@ -124,6 +126,7 @@ void GroupedWorld::recover() {
       if (is_clean(*whole_at) && all_linked() && std::ranges::all_of(proxies_, &Proxy::is_idle)) return check_settled();
       if (checks % 8 == 0) join_diverged_sites();
     } else if (settings.strict && settings.faults == Faults::disasters && checks % 32 == 0) {
+      excuse("operator_accepts_a_loss_at_a_site");
       broken->accept_loss(broken->any_host());
     }
     if (now() - began > Seconds(200))

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/text.h"
+#include "tests/simulation/kit/excuses.h"
 
 namespace holdfast::simulation::sites {
 
@@ -92,7 +93,8 @@ void Proxy::check(const Writes& kept, bool keeps_acknowledged) const {
   for (const ProxiedRequest& request : requests_) {
     const size_t counted = std::ranges::count_if(request.executions, [&](size_t write) { return kept[write]; });
     if (counted > 1) group_.fail("an increment through the proxy counts twice");
-    if (counted == 0 && request.acknowledged && keeps_acknowledged) group_.fail("an acknowledged increment is lost");
+    if (counted == 0 && request.acknowledged && (keeps_acknowledged || !excuse("site_loses_acknowledged_write")))
+      group_.fail("an acknowledged increment is lost");
   }
 }
 

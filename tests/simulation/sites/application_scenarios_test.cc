@@ -217,6 +217,70 @@ TEST(SitesScenario, APrunedRemovalIsRepeatedForASiteThatMissedIt) {
   });
 }
 
+// The second site has the hash, and misses its deletion. The absent third site lets the first one prune it.
+void prune_a_hash_that_a_peer_has(Scenario& s, bool counts = false) {
+  isolate(s, c);
+  increment(s.at(a));
+  s.pass(Seconds(13));
+  set_field(s, a, "tea");
+  if (counts) Command(s.at(a), kCart).add({CellType::hash, "hits"}, {5});
+  s.pass(Seconds(1));
+  s.partition(a, b);
+  Command(s.at(a), kCart).remove();
+  s.pass(Seconds(15));
+  s.expect(s.at(a).data.store.open(kCart).header().empty() && s.get(b, kCart) != "missing");
+}
+
+TEST(SitesScenario, APrunedValueDoesNotWinAgainstTheTypeThatItsWriterHasGivenTheKeySince) {
+  for (const bool counts : {false, true}) {
+    play_linked({.sites = 3, .faults = Faults::network}, [&](Scenario& s) {
+      prune_a_hash_that_a_peer_has(s, counts);
+      s.set(a, "new", kCart);
+      s.settle();
+      s.expect(s.get(b, kCart) == "new");
+    });
+  }
+}
+
+TEST(SitesScenario, APrunedRemovalOutlastsAFailoverAndKeepsALaterValueWithItsExpiry) {
+  play_linked({.sites = 3}, [](Scenario& s) {
+    prune_a_hash_that_a_peer_has(s);
+    s.promote_replica(a, Takeover::incomplete);
+    s.run_until([&] { return s.at(a).accepts_writes(); });
+    Command(s.at(b), kCart).expire(Seconds(3600));
+    s.pass(Seconds(1));
+    set_field(s, a, "milk", "new");
+    s.settle();
+    s.expect(s.oracle.doubts.lost.none() && size_at(s, b, kCart) == 1 && s.get(b, kCart) == "new");
+    s.expect(!s.at(b).data.store.find(kCart)->expiry);
+  });
+}
+
+// Returns whether the oracle objects to this change of a site's data.
+bool is_noticed(Scenario& s, int site, const std::function<void(MemoryStore&)>& damage) {
+  MemoryStore store = s.at(site).data.store;
+  damage(store);
+  return !s.oracle.check(store, s.at(site).data.writes, s.machine(site).now());
+}
+
+TEST(SitesScenario, TheOracleExcusesOnlyTheWritesThatWerePruned) {
+  play_linked({.sites = 3}, [](Scenario& s) {
+    constexpr Cell kTea{CellType::hash, "tea"};
+    const auto returns = [&](MemoryStore& store) { store.open(kCart).set_value(kTea, "1"); };
+    s.set(a, "unrelated");
+    s.settle();
+    prune_a_hash_that_a_peer_has(s);
+    s.expect(!is_noticed(s, a, returns));
+    s.expect(is_noticed(s, a, [](MemoryStore& store) { store.open(kKey).remove_key(); }));
+    s.settle();
+    s.expect(is_noticed(s, a, returns));
+    set_field(s, a, "tea", "2");
+    Command(s.at(a), kCart).expire(Seconds(3600));
+    s.expect(is_noticed(s, a, [](MemoryStore& store) { store.open(kCart).remove_key(); }));
+    s.expect(is_noticed(s, a, [](MemoryStore& store) { store.open(kCart).set_expiry(std::nullopt); }));
+  });
+}
+
 TEST(SitesScenario, AnInvalidationReachesWhatAnAbsentSiteHasCachedMeanwhile) {
   play_linked({.faults = Faults::network}, [](Scenario& s) {
     s.partition(a, b);

@@ -7,8 +7,6 @@ namespace holdfast::simulation::sites {
 
 namespace {
 
-constexpr Key kDebitKey{0, "debit"}, kCreditKey{1, "credit"};
-
 void assign_cell(Command& command, World& world, Cell cell) {
   if (!command.open(cell.type)) {
     if (cell.type != CellType::string) return;

@@ -14,6 +14,8 @@ namespace holdfast::simulation::sites {
 inline constexpr Key kMixedKey{0, "mixed"};
 inline constexpr Key kSoloKey{1, "solo"};
 inline constexpr Key kCounterKey{0, "counter"};
+// Each transfer writes both of these in one transaction.
+inline constexpr Key kDebitKey{0, "debit"}, kCreditKey{1, "credit"};
 // The first site creates and reads this key, and the others evict it.
 inline constexpr Key kPopularKey{0, "popular"};
 
@@ -73,7 +75,7 @@ void delete_key(Primary& primary, Key key);
 size_t increment(Primary& primary);
 void flush_database(Primary& primary, int db);
 void flush_all(Primary& primary);
-// Returns whether the two keys that each transfer writes in one transaction are equal.
+// Returns whether kDebitKey and kCreditKey are equal.
 bool accounts_balance(MemoryStore& store);
 
 std::vector<std::pair<OwnedCell, CellMetadata>> unsettled_cells(Dataset& data, Key key);

@@ -146,6 +146,23 @@ TEST(SitesScenario, ARemovalFromAnEvictedKeyIsNotPruned) {
   }
 }
 
+// The evicting site writes the new value, or another one that has merged the eviction.
+TEST(SitesScenario, ARestorationDoesNotWinAgainstANewValueOfAnotherType) {
+  for (const int writer : {a, b}) {
+    play_linked({.sites = 3, .faults = Faults::network}, [&](Scenario& s) {
+      set_field(s, a, "tea");
+      s.settle();
+      isolate(s, c);
+      Command(s.at(c), kCart).expire(Seconds(3600));
+      Command(s.at(a), kCart).evict();
+      s.run_until([&] { return size_at(s, b, kCart) == 0; });
+      s.set(writer, "new", kCart);
+      s.settle();
+      s.expect(s.get(c, kCart) == "new");
+    });
+  }
+}
+
 TEST(SitesScenario, ACancelledEvictionRestoresACounterThatBeganAfterADeletion) {
   play_linked({.faults = Faults::network}, [](Scenario& s) {
     Command(s.at(a), kKey).remove();

@@ -182,7 +182,8 @@ class RandomHistory : public World {
     const std::vector<Dataset>& backups = sites[site].backups;
     if (backups.empty()) return;
     note("{} is restored from a backup", site_name(site));
-    is_out_of_order |= has_backups_out_of_order;
+    oracle.doubts.lost |= ever_pruned | oracle.doubts.pruned;
+    oracle.doubts.overtaken |= ever_overtaken;
     const size_t age = random().below(std::min<size_t>(backups.size(), pick({2, 100})));
     restart(site, backups[backups.size() - 1 - age], takeover);
   }

@@ -5,6 +5,7 @@
 #include <ranges>
 
 #include "common/base/text.h"
+#include "tests/simulation/kit/excuses.h"
 
 namespace holdfast::simulation::sites {
 
@@ -40,6 +41,7 @@ size_t Oracle::note(Key key, Write write, Writes& known) {
   History& history = keys_[OwnedKey(key)];
   const bool names_cell = write.kind == Write::Kind::put || write.kind == Write::Kind::add;
   (names_cell ? history.of_cell[write.cell] : history.of_header).set(number);
+  history.all.set(number);
   history.clears.set(number, write.kind == Kind::clear);
   const auto stamp_of = [&](size_t other) { return writes_[other].stamp; };
   history.writes.insert(std::ranges::upper_bound(history.writes, write.stamp, {}, stamp_of), number);
@@ -88,23 +90,43 @@ std::vector<OwnedKey> Oracle::keys_of(int db) const {
   return keys;
 }
 
-bool Oracle::is_causal(const Writes& arrived, const Writes& known) const {
+Writes Oracle::seen_by(const Writes& arrived) const {
+  Writes seen;
   for (size_t left = arrived.count(), number = writes_.size() - 1; left > 0; --number) {
     if (!arrived[number]) continue;
-    if (!includes(known, writes_[number].seen)) return false;
+    seen |= writes_[number].seen;
     --left;
   }
-  return true;
+  return seen;
 }
 
-void Oracle::note_pruning(Key key, const std::vector<OwnedCell>& cells, const Writes& known, const Writes& safe) {
-  History& history = keys_.at(OwnedKey(key));
-  for (const OwnedCell& cell : cells) {
-    history.pruned |= cell.type == CellType::string;
-    const auto found = history.of_cell.find(cell);
-    if (found != history.of_cell.end() && !includes(safe, known & (found->second | history.of_header)))
-      history.unchecked.insert(cell);
+Writes Oracle::writes_to(Key key) const {
+  const auto found = keys_.find(key);
+  return found == keys_.end() ? Writes() : found->second.all;
+}
+
+Writes Oracle::note_pruning(Key key, const std::vector<OwnedCell>& cells, const Writes& known, Round horizon) {
+  const History& history = keys_.at(OwnedKey(key));
+  const bool has_header = std::ranges::contains(cells, OwnedCell(kStringCell));
+  Writes described;
+  for (const size_t number : known_of(history, known)) {
+    const Write& write = writes_[number];
+    if (write.round <= horizon) continue;
+    if (history.of_header[number]) {
+      described.set(number);
+      if (!has_header) continue;
+      pruned_headers_.set(number);
+      doubts.expiries.set(number, write.kind == Kind::expire);
+    } else if (std::ranges::contains(cells, write.cell)) {
+      described.set(number);
+      if (write.value || write.kind == Kind::add) {
+        doubts.pruned.set(number);
+      } else if (write.cell.type == CellType::string) {
+        doubts.deletions.set(number);
+      }
+    }
   }
+  return described;
 }
 
 std::vector<size_t> Oracle::known_of(const History& history, const Writes& wanted) const {
@@ -135,7 +157,8 @@ bool Oracle::Promise::allows(std::optional<std::string_view> value) const {
   });
 }
 
-Result<Oracle::Promise> Oracle::promised(const History& history, Cell cell, const Writes& known) const {
+Result<Oracle::Promise> Oracle::promised(const History& history, Cell cell, const Writes& known,
+                                         const Writes& doubted) const {
   const Removals removals = removals_of(history, known);
   const std::vector<size_t> writes = known_of(history, known & history.of_cell.find(cell)->second);
   const bool is_element = cell.type > CellType::json;
@@ -146,10 +169,11 @@ Result<Oracle::Promise> Oracle::promised(const History& history, Cell cell, cons
     const Write& put = writes_[number];
     if (put.kind != Kind::put) continue;
     if (cell.type == CellType::json) may_have_lost |= put.stamp < removals.string_removed;
+    if (!decided && put.value && doubted[number]) promise.bases.push_back(put.value);
     const bool is_gone = decided || removals.cleared[number];
     if (!is_gone && (!overwritten[number] || may_return[number]) && (put.value || !is_element)) {
       promise.bases.push_back(put.value);
-      decided = !removals.evicted[number] && !overwritten[number] && !may_have_lost && (put.value || !history.pruned);
+      decided = !removals.evicted[number] && !overwritten[number] && !may_have_lost && !doubted[number];
       promise.certain_puts.set(number, decided);
     }
     // If this put has met an earlier one at some site, it has replaced that one there, whatever became of it later.
@@ -163,8 +187,9 @@ Result<Oracle::Promise> Oracle::promised(const History& history, Cell cell, cons
   if (!decided) promise.bases.emplace_back();
   for (const size_t number : writes) {
     const Write& add = writes_[number];
-    if (add.kind != Kind::add || removals.cleared[number] || (overwritten[number] && !may_return[number])) continue;
-    const bool counts = !removals.evicted[number];
+    const bool is_gone = removals.cleared[number] || (overwritten[number] && !may_return[number]);
+    if (add.kind != Kind::add || (is_gone && !doubted[number])) continue;
+    const bool counts = !is_gone && !removals.evicted[number];
     promise.least += counts ? add.amount : std::min(add.amount, 0.0);
     promise.most += counts ? add.amount : std::max(add.amount, 0.0);
     promise.must_add |= counts;
@@ -173,12 +198,12 @@ Result<Oracle::Promise> Oracle::promised(const History& history, Cell cell, cons
   return promise;
 }
 
-Result<> Oracle::check_key(Key key, const History& history, const StoredValue* value, const Writes& known,
-                           WallTime now) const {
+Result<> Oracle::check_key(Key key, const History& history, const StoredValue* value, const Writes& known, WallTime now,
+                           const Writes& doubted) const {
   std::vector<std::optional<WallTime>> expiries{std::nullopt};
   for (const size_t number : known_of(history, known & history.of_header)) {
     if (writes_[number].kind != Kind::expire) continue;
-    if (!history.pruned) expiries.clear();
+    if (!doubted[number]) expiries.clear();
     expiries.push_back(writes_[number].expiry);
   }
   if (value != nullptr && std::ranges::count(expiries, value->expiry) == 0 && !value->is_expired(now)) {
@@ -188,9 +213,9 @@ Result<> Oracle::check_key(Key key, const History& history, const StoredValue* v
   if (value == nullptr && std::ranges::any_of(expiries, [&](auto expiry) { return expiry && now > *expiry; }))
     return {};
   for (const auto& [cell, writes] : history.of_cell) {
-    const auto promise = promised(history, cell, known);
+    const auto promise = promised(history, cell, known, doubted);
     if (!promise) return std::unexpected(promise.error());
-    if (promise->allows(value_of(value, cell)) || history.unchecked.contains(cell)) continue;
+    if (promise->allows(value_of(value, cell))) continue;
     std::string wanted;
     for (const auto& base : promise->bases) wanted += describe_cell(cell, base.value_or("(missing)"));
     return fail("key '{}' is {}, but should have one of {}plus {} to {}", key.name, describe(value), wanted,
@@ -201,7 +226,19 @@ Result<> Oracle::check_key(Key key, const History& history, const StoredValue* v
 
 Result<> Oracle::check(MemoryStore& store, const Writes& known, WallTime now) const {
   for (const auto& [key, history] : keys_) {
-    if (auto checked = check_key(key, history, store.find(key), known, now); !checked) return checked;
+    Writes doubted;
+    const auto check_key_now = [&] { return check_key(key, history, store.find(key), known, now, doubted); };
+    const auto passes_with = [&](const Writes& more) {
+      doubted |= more;
+      return check_key_now().has_value();
+    };
+    const bool passes = passes_with({}) || (passes_with(doubts.expiries) && excuse("pruned_expiry")) ||
+                        (passes_with(doubts.deletions) && excuse("pruned_string_deletion")) ||
+                        (passes_with(doubts.restorable) && excuse("pruned_element_is_restored")) ||
+                        (passes_with(doubts.lost) && excuse("pruned_removal_is_lost")) ||
+                        (passes_with(doubts.pruned) && excuse("pruned_value_is_served")) ||
+                        ((history.all & doubts.overtaken).any() && excuse("key_of_overtaken_write"));
+    if (!passes) return check_key_now();
   }
   return {};
 }
@@ -216,7 +253,7 @@ std::vector<size_t> Oracle::cancelling_writes(const History& history, const Writ
     found = {number};
   }
   for (const auto& [cell, writes] : history.of_cell) {
-    const auto promise = promised(history, cell, known);
+    const auto promise = promised(history, cell, known, doubts.deletions);
     if (promise && !has_had_expiry)
       std::ranges::copy(known_of(history, promise->certain_puts), std::back_inserter(found));
   }
@@ -226,7 +263,7 @@ std::vector<size_t> Oracle::cancelling_writes(const History& history, const Writ
 
 Result<> Oracle::check_restorations(MemoryStore& store, const Writes& known, WallTime now) const {
   for (const auto& [key, history] : keys_) {
-    for (const size_t number : history.pruned ? std::vector<size_t>() : cancelling_writes(history, known)) {
+    for (const size_t number : cancelling_writes(history, known)) {
       const Write& write = writes_[number];
       const Writes unseen = known & ~write.seen;
       const auto has_other_clears = [&](size_t other) {
@@ -236,10 +273,11 @@ Result<> Oracle::check_restorations(MemoryStore& store, const Writes& known, Wal
       if ((write.expiry && now > *write.expiry) || std::ranges::any_of(known_of(history, unseen), has_other_clears))
         continue;
       for (const auto& [cell, writes] : history.of_cell) {
-        const auto then = promised(history, cell, write.seen);
+        const auto then = promised(history, cell, write.seen, doubts.deletions);
         const bool had_value = then && then->certain_puts.any() && !then->allows(std::nullopt);
-        if (had_value && (writes & unseen).none() && !value_of(store.find(key), cell))
-          return fail("an eviction has left only a part of key '{}': {}", key.name, describe(store.find(key)));
+        if (!had_value || (writes & unseen).any() || value_of(store.find(key), cell)) continue;
+        if ((history.all & pruned_headers_).any() && excuse("pruned_eviction")) continue;
+        return fail("an eviction has left only a part of key '{}': {}", key.name, describe(store.find(key)));
       }
     }
   }

@@ -11,7 +11,6 @@
 #include <bitset>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -36,7 +35,18 @@ struct Write {
   double amount = 0;
   std::optional<WallTime> expiry;
   Writes seen;
+  Round round = 0;
   HybridTime flushed_at = 0;  // It is a clear that has no metadata of its own, because this flush stands for it.
+};
+
+// The writes for which pruning or a slow site link can break the rules. Each set has its own excuse.
+struct Doubts {
+  Writes expiries;    // Their stamps were pruned, so an earlier expiry may win.
+  Writes deletions;   // They were pruned, so an earlier string that they had not seen may survive.
+  Writes pruned;      // These puts and increments may be visible until they have returned to the site that pruned them.
+  Writes restorable;  // These were pruned from an evicted key.
+  Writes lost;        // The site that pruned these has lost its data.
+  Writes overtaken;   // A packet has overtaken these, or has brought them for only one key.
 };
 
 class Oracle {
@@ -51,23 +61,24 @@ class Oracle {
   // Returns the writes that a key change conveys, if its sender has them.
   Writes conveyed_by(const KeyChange& change) const;
   Writes conveyed_by(int db, const Flush& flush) const;
-  // Returns whether every write in `arrived` has seen only writes in `known`.
-  bool is_causal(const Writes& arrived, const Writes& known) const;
-  // A site that knows these writes has pruned these cells. The string's cell stands for the header, without which a write
-  // that was overridden by the clock may win after all. Only the `safe` writes are certain to outlast that site's primary.
-  void note_pruning(Key key, const std::vector<OwnedCell>& cells, const Writes& known, const Writes& safe);
+  // Returns what the writes in `arrived` have seen.
+  Writes seen_by(const Writes& arrived) const;
+  Writes writes_to(Key key) const;
+  // Notes that a site has pruned the metadata of these cells, where the string's cell stands for the header. Returns the
+  // known writes that it had described.
+  Writes note_pruning(Key key, const std::vector<OwnedCell>& cells, const Writes& known, Round horizon);
   Result<> check(MemoryStore& store, const Writes& known, WallTime now) const;
   // Checks that cancelled evictions have left whole keys. That requires that the sites have settled, and lost no write.
   Result<> check_restorations(MemoryStore& store, const Writes& known, WallTime now) const;
+
+  Doubts doubts;
 
  private:
   struct History {
     std::vector<size_t> writes;  // ordered by their stamps
     Writes of_header, clears;
     std::map<OwnedCell, Writes, std::less<>> of_cell;
-    bool pruned = false;
-    // A pruned removal is not sent on new site links, so it is lost with its site even if later writes had arrived.
-    std::set<OwnedCell, std::less<>> unchecked;
+    Writes all;
   };
   // What the known clears and evictions of a key have taken.
   struct Removals {
@@ -85,12 +96,13 @@ class Oracle {
 
   std::vector<size_t> known_of(const History& history, const Writes& wanted) const;
   Removals removals_of(const History& history, const Writes& known) const;
-  Result<Promise> promised(const History& history, Cell cell, const Writes& known) const;
-  Result<> check_key(Key key, const History& history, const StoredValue* value, const Writes& known,
-                     WallTime now) const;
+  Result<Promise> promised(const History& history, Cell cell, const Writes& known, const Writes& doubted) const;
+  Result<> check_key(Key key, const History& history, const StoredValue* value, const Writes& known, WallTime now,
+                     const Writes& doubted) const;
   std::vector<size_t> cancelling_writes(const History& history, const Writes& known) const;
 
   std::vector<Write> writes_;
+  Writes pruned_headers_;
   std::map<OwnedKey, History, std::less<>> keys_;
 };
 

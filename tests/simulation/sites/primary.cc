@@ -1,5 +1,6 @@
 #include "tests/simulation/sites/primary.h"
 
+#include "tests/simulation/kit/excuses.h"
 #include "tests/simulation/sites/client.h"
 #include "tests/simulation/sites/world.h"
 
@@ -67,6 +68,7 @@ void Primary::close_all() {
 
 void Primary::start(Takeover takeover) {
   world.note("{} starts in round {}", label, data.state.round);
+  world.lose_prunings(site, data.writes);
   sweep_ = {};
   known_dataset_ = data.state.dataset;
   first_round_ = known_round_ = data.state.round;
@@ -100,17 +102,15 @@ void Primary::note_pruning(Key key, const CellList& had_metadata) {
   if (store.header().empty()) pruned.emplace_back(kStringCell);
   if (pruned.empty()) return;
   ++world.outcome.prunings;
-  world.has_pruned = true;
-  world.has_pruned_solo_key |= key == kSoloKey;
   world.note("{} prunes {}", label, key.name);
-  const Faults faults = world.settings.faults;
+  const Writes described = world.oracle.note_pruning(key, pruned, data.writes, data.state.horizon());
+  world.sites[site].prunings.push_back(described);
+  Doubts& doubts = world.oracle.doubts;
+  if (role != Role::current) doubts.lost |= described & doubts.pruned;
   // A tiny limit has no room for the removals that would keep elements from being restored.
-  const bool may_be_restored = load_header(store.header(), data.state.horizon()).is_evicted() &&
-                               Pruner::most_kept_deletions(world.sites[site].options) == 0;
-  const Writes safe = may_be_restored || faults == Faults::disasters ? Writes()
-                      : faults == Faults::network                    ? data.writes
-                                                                     : world.replicated;
-  world.oracle.note_pruning(key, pruned, data.writes, safe);
+  if (load_header(store.header(), data.state.horizon()).is_evicted() &&
+      Pruner::most_kept_deletions(world.sites[site].options) == 0)
+    doubts.restorable |= described & doubts.pruned;
 }
 
 void Primary::purge() {
@@ -213,7 +213,8 @@ bool Primary::receive(Connection& connection, std::string_view message) {
 bool Primary::begin_merge() {
   safeguards.begin_merge(*this);
   clock_before_merge_ = data.state.clock.latest();
-  solo_before_merge_ = describe(data.store.find(kSoloKey));
+  const StoredValue* solo = data.store.find(kSoloKey);
+  solo_before_merge_ = solo != nullptr ? std::optional(*solo) : std::nullopt;
   return can_write();
 }
 
@@ -223,32 +224,52 @@ void Primary::end_merge() {
   safeguards.check_merge(*this, arriving_on_->eviction);
   const Settings& settings = world.settings;
   const Writes arrived = arriving_on_->conveyed.front() & ~data.writes;
-  world.is_out_of_order |= gives_up_order_;
   data.writes |= arrived;
   // A restored value conveys no write, and changes nothing if it loses to another type.
   for (const Key key : {kMixedKey, kSoloKey}) note_removals(key);
   if (arrived.none() && data.store.changed.empty()) return;
   world.sites[arriving_on_->to].exported |= arrived;
   if (settings.strict && !includes(world.replicated, arrived)) world.fail("an uncommitted write has reached {}", label);
-  if (site == 0 && settings.faults == Faults::network) check_solo_key();
+  if (site == 0) check_solo_key();
   if (world.traced()) {
     for (const OwnedKey& key : data.store.changed)
       world.note("{} merges {}: {}", label, key.name, describe(data.store.find(key)));
   }
-  if (!settings.whole_batches) return;
-  if (world.is_out_of_order || world.has_pruned) return;
-  if (!world.oracle.is_causal(arrived, data.writes))
-    world.fail("a write has arrived at {} before one that it had seen", label);
-  if (data.state.has_unapplied_flush()) return;
-  if (!accounts_balance(data.store)) world.fail("half of a transaction has reached {}", label);
+  if (!settings.whole_batches && excuse("divided_batch")) return;
+  check_order(arrived);
+  if (data.state.has_unapplied_flush() && excuse("flush_in_slices")) return;
+  if (!accounts_balance(data.store)) {
+    const Writes transfers = world.oracle.writes_to(kDebitKey) | world.oracle.writes_to(kCreditKey);
+    const Doubts& doubts = world.oracle.doubts;
+    const bool is_excused = ((transfers & doubts.overtaken).any() && excuse("key_of_overtaken_write")) ||
+                            ((transfers & doubts.lost).any() && excuse("pruned_removal_is_lost")) ||
+                            ((transfers & doubts.pruned).any() && excuse("pruned_value_is_served"));
+    if (!is_excused) world.fail("half of a transaction has reached {}", label);
+  }
   if (world.chance(0.1)) check_against_oracle();
 }
 
-// A site that never evicts restores the key, and a peer that missed a pruned removal can let the old type beat the new one.
+void Primary::check_order(const Writes& arrived) {
+  const Writes missing = world.oracle.seen_by(arrived) & ~data.writes;
+  Writes& overtaken = world.oracle.doubts.overtaken;
+  if (gives_up_order_) overtaken |= missing | (arrived & ~world.sites[arriving_on_->to].written);
+  if (missing.none() || (includes(overtaken, missing) && excuse("overtaken_write"))) return;
+  world.fail("a write has arrived at {} before one that it had seen", label);
+}
+
+// A site that never evicts restores the key, which may add to its value. The oracle checks what it adds.
 void Primary::check_solo_key() {
-  const bool is_restored = std::ranges::any_of(world.sites, [](const Site& each) { return each.options.never_evicts; });
-  if (!is_restored && !world.has_pruned_solo_key && describe(data.store.find(kSoloKey)) != solo_before_merge_)
-    world.fail("a key that only one site writes was changed by another");
+  const StoredValue* value = data.store.find(kSoloKey);
+  const std::optional<StoredValue>& before = solo_before_merge_;
+  if (value == nullptr ? !before : before == *value) return;
+  if (world.settings.faults != Faults::network && excuse("solo_key_after_a_failover")) return;
+  const auto is_kept = [&](const auto& cell) { return value->cells.contains(cell.first); };
+  const bool has_only_grown =
+      value != nullptr && (!before || (value->type == before->type && value->expiry == before->expiry &&
+                                       std::ranges::all_of(before->cells, is_kept)));
+  if (has_only_grown && std::ranges::any_of(world.sites, [](const Site& each) { return each.options.never_evicts; }))
+    return;
+  world.fail("a key that only one site writes was changed by another, to {}", describe(value));
 }
 
 // A merge writes when it removes the cells of a losing type.
@@ -260,6 +281,8 @@ void Primary::note_removals(Key key) {
     if (data.store.open(key).type() <= cell.type)
       world.fail("a merge removes a cell that has not lost to another type");
     ++world.outcome.type_conflicts;
+    if (key == kMixedKey && (world.oracle.writes_to(key) & world.oracle.doubts.pruned).any())
+      excuse("pruned_type_wins");
     note_own_write(key, {.kind = Write::Kind::put, .stamp = put->stamp, .cell = cell});
   }
 }
@@ -285,6 +308,7 @@ size_t Primary::note_client_write(Key key, Write write) {
 
 size_t Primary::note_own_write(Key key, Write write) {
   own_writes_.set(world.oracle.size());
+  write.round = data.state.round;
   return world.oracle.note(key, std::move(write), data.writes);
 }
 
@@ -394,6 +418,7 @@ void Primary::finish_sync(Connection& connection) {
   if (data.state.exists() && role == Role::current && world.settings.faults != Faults::disasters) {
     world.fail("{} needs a sync after a partition or an ordinary failover", label);
   }
+  world.lose_prunings(site, {});
   Dataset loaded{.writes = connection.snapshot->writes};
   for (const std::string& record : connection.pieces) {
     if (!apply_state_record(record, loaded.state, loaded.store)) world.fail("a snapshot does not load");

@@ -144,6 +144,7 @@ class Primary : public SiteEnvironment {
   void purge();
   Writes conveyed_by(const Packet& packet, Connection& connection);
   bool gives_up_order(Connection& connection);
+  void check_order(const Writes& arrived);
   void check_solo_key();
   void note_removals(Key key);
   void note_pruning(Key key, const CellList& had_metadata);
@@ -164,7 +165,7 @@ class Primary : public SiteEnvironment {
   bool snapshot_complete_ = false;
   const Connection* arriving_on_ = nullptr;
   HybridTime clock_before_merge_ = 0;
-  std::string solo_before_merge_;
+  std::optional<StoredValue> solo_before_merge_;
 };
 
 }  // namespace holdfast::simulation::sites

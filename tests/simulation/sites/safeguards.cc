@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tests/simulation/kit/excuses.h"
 #include "tests/simulation/sites/world.h"
 
 namespace holdfast::simulation::sites {
@@ -13,8 +14,8 @@ void Safeguards::started(Primary& primary, bool from_files) {
   started_at_ = world.now();
   owed_.clear();
   // A disaster can replace a peer's data, and a peer's replaced primary can answer in its place.
-  if (!from_files || !primary.data.state.exists() || world.settings.faults == Faults::disasters) return;
-  if (!world.others.empty()) return;
+  if (!from_files || !primary.data.state.exists()) return;
+  if ((world.settings.faults == Faults::disasters || !world.others.empty()) && excuse("unchecked_catch_up")) return;
   for (int site = 0; site < world.settings.sites; ++site) {
     const Primary* peer = world.sites[site].primary.get();
     if (site != primary.site && peer != nullptr) owed_[site] = {peer->label, peer->data.writes};
@@ -50,7 +51,8 @@ void Safeguards::check_after_poll(Primary& primary) {
 void Safeguards::check_first_service(Primary& primary) {
   World& world = primary.world;
   const std::map<int, Debt> owed = std::exchange(owed_, {});
-  if (world.now() - started_at_ >= world.sites[primary.site].options.start_timeout || !world.others.empty()) return;
+  if (world.now() - started_at_ >= world.sites[primary.site].options.start_timeout) return;
+  if (!world.others.empty() && excuse("unchecked_catch_up")) return;
   for (const auto& [site, debt] : owed) {
     const Primary* peer = world.sites[site].primary.get();
     if (peer != nullptr && peer->label == debt.label && !includes(primary.data.writes, debt.writes))
@@ -64,15 +66,16 @@ bool Safeguards::needs_compact_flush(const Primary& primary) {
                              [](const auto& each) { return (each.second.types & kReportsFlushes) != 0; });
 }
 
-// With network faults alone, no other site deletes that key. After urgent pruning, an eviction cannot be cancelled.
+// With network faults alone, no other site deletes that key.
 void Safeguards::begin_merge(Primary& primary) {
   const World& world = primary.world;
-  must_keep_read_key_ = is_read_ && primary.data.store.find(kPopularKey) != nullptr &&
-                        world.settings.faults == Faults::network && !world.has_pruned_urgently;
+  must_keep_read_key_ =
+      is_read_ && primary.data.store.find(kPopularKey) != nullptr && world.settings.faults == Faults::network;
 }
 
 void Safeguards::check_merge(Primary& primary, const Eviction& sender) const {
-  if (must_keep_read_key_ && primary.data.store.find(kPopularKey) == nullptr)
+  if (must_keep_read_key_ && primary.data.store.find(kPopularKey) == nullptr &&
+      !(primary.world.has_pruned_urgently && excuse("urgently_pruned_eviction")))
     primary.world.fail("another site has evicted a key that {} reads", primary.label);
   const bool evicts = sender.scope != Eviction::Scope::no_keys;
   if (evicts && (sender.scope > eviction_.scope || sender.maxmemory < smallest_maxmemory_ / 2))

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "tests/simulation/kit/excuses.h"
+
 namespace holdfast::simulation::sites {
 
 void Outcome::add(const Outcome& other) {
@@ -132,6 +134,12 @@ void World::restart(int site, Dataset data, Takeover takeover, bool old_continue
   others.push_back(std::move(old));
 }
 
+void World::lose_prunings(int site, const Writes& kept) {
+  for (const Writes& pruning : sites[site].prunings) {
+    if (!includes(kept, pruning)) oracle.doubts.lost |= pruning & oracle.doubts.pruned;
+  }
+}
+
 void World::promote_replica(int site, Takeover takeover) {
   sites[site].heard_readiness = at(site).announced;
   restart(site, at(site).replica, takeover);
@@ -208,6 +216,7 @@ void World::join_diverged_sites() {
     if (sites[donor].options.relinks() && own.dataset == theirs.dataset && forgotten &&
         primary->peer(donor).reason.starts_with("one site is not a member") && !has_news)
       fail("the cache {} needs an operator: {}", primary->label, primary->peer(donor).reason);
+    excuse("operator_joins_a_site");
     (void)primary->join(donor);
   }
 }
@@ -226,6 +235,7 @@ void World::upgrade_refused_sites() {
     const bool is_member =
         at(site).data.state.exists() && (settings.sites == 2 || std::ranges::any_of(primaries(), has_its_report));
     if (settings.faults != Faults::disasters && is_member) fail("a member that runs an earlier release is refused");
+    excuse("operator_upgrades_a_site");
     options.protocol_version = kProtocolVersion;
     at(site).machine->configure(options);
   }
@@ -259,19 +269,22 @@ void World::check_settled() {
     std::erase_if(values, [&](const auto& each) { return each.second.is_expired(latest); });
     return values;
   };
+  ever_pruned |= std::exchange(oracle.doubts.pruned, {});
+  ever_overtaken |= std::exchange(oracle.doubts.overtaken, {});
+  for (Site& site : sites) site.prunings.clear();
   first.check_against_oracle();
-  has_backups_out_of_order |= has_pruned || is_out_of_order;
-  has_pruned = is_out_of_order = false;
-  if (settings.faults == Faults::network && !has_pruned_urgently) {
-    const auto whole = oracle.check_restorations(first.data.store, first.data.writes, latest);
-    if (!whole) fail(whole.error().text);
+  if (const auto whole = oracle.check_restorations(first.data.store, first.data.writes, latest); !whole) {
+    const bool is_excused = (has_pruned_urgently && excuse("urgently_pruned_eviction")) ||
+                            (settings.faults != Faults::network && excuse("restoration_after_a_failover"));
+    if (!is_excused) fail(whole.error().text);
   }
   const auto expected = live_values(first);
   for (const Primary* each : primaries()) {
     if (live_values(*each) != expected) fail("{} and {} have different data", first.label, each->label);
   }
-  const Writes& writes = first.data.writes;
-  if (settings.faults != Faults::disasters && !includes(writes, replicated)) fail("a write that a replica had is lost");
+  if (includes(first.data.writes, replicated)) return;
+  if (settings.faults == Faults::disasters && excuse("disaster_loses_writes_of_a_site")) return;
+  fail("a write that a replica had is lost");
 }
 
 void World::note_state() {

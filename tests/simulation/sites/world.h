@@ -2,8 +2,8 @@
 //
 // Checked throughout:
 //   - Each machine's check_invariants() holds, and replicas and peers accept every byte that it produces.
-//   - If batches fit into single packets, and no site has pruned or given up waiting for a slow site link, writes arrive in causal order, transactions arrive whole, and each site has
-//     what the oracle promises.
+//   - If batches fit into single packets, writes arrive in causal order, transactions arrive whole, and each site has what the
+//     oracle promises.
 //   - No uncommitted write leaves a strict site, and no clone gets more than a greeting.
 //   - No automatic sync discards what a persistent site has accepted, and SITE WAIT does not return early.
 //   - The properties in safeguards.h hold.
@@ -12,6 +12,7 @@
 //   - All sites have exactly the same data, which the oracle promises.
 //   - Metadata and expired keys disappear, on the replicas too.
 //   - Without disasters, no site has diverged or needed a second sync, and no write that a replica had is lost.
+// excuses.txt lists the exceptions.
 #pragma once
 
 #include <array>
@@ -60,8 +61,9 @@ struct Site {
   uint64_t epoch = 0;
   std::unique_ptr<ModelPrimary> primary;
   std::vector<Dataset> backups;
-  Writes written;   // by its clients
-  Writes exported;  // Another site has merged these from its packets.
+  Writes written;                // by its clients
+  std::vector<Writes> prunings;  // since the sites last settled, as returned by the oracle
+  Writes exported;               // Another site has merged these from its packets.
 };
 
 enum class Path : uint8_t { fast, slow, blocked };
@@ -96,6 +98,8 @@ class World : public Simulation {
   // --- Processes.
   // Gives a site a new primary with this data. The old one stops, unless `old_continues`.
   void restart(int site, Dataset data, Takeover takeover = Takeover::incomplete, bool old_continues = false);
+  // The site continues with these writes, so it has lost each pruning that involved any other.
+  void lose_prunings(int site, const Writes& kept);
   ModelPrimary& start_clone(int site);
   // Promotes the replica, which has heard the primary's readiness.
   void promote_replica(int site, Takeover takeover);
@@ -115,11 +119,9 @@ class World : public Simulation {
   Outcome outcome;
   Oracle oracle;
   bool memory_is_short = false;
-  // After either, a site may be missing the effect of a write that it knows, until the sites have settled.
-  bool has_pruned = false, has_pruned_solo_key = false, is_out_of_order = false;
-  bool has_backups_out_of_order = false;                           // from a time when either was true
-  bool has_pruned_urgently = false;                                // An eviction may then be beyond cancelling.
-  Writes replicated;                                               // by any site's replica
+  bool has_pruned_urgently = false;    // An eviction may then be beyond cancelling.
+  Writes ever_pruned, ever_overtaken;  // Settling ends the doubts about these, but a backup can bring them back.
+  Writes replicated;                   // by any site's replica
   std::array<std::array<Path, kMaxMembers>, kMaxMembers> paths{};  // by sender and receiver
   std::map<ConnectionId, Connection> connections;
   std::vector<Site> sites;
