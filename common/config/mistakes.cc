@@ -134,6 +134,8 @@ std::string explained(std::string reason, const Directive& directive) {
 
 std::string why_unknown(const Registry& registry, const Directive& directive) {
   const std::string& name = directive.name;
+  if (name == "proxy-trunks" || name == "site-merge-version")
+    return "Holdfast no longer has this option; delete the line";
   if (without_sign(registry, directive)) return "write only a space between the option and its value";
   if (name.starts_with('[') && directive.text.ends_with(']')) return "a config file has no sections";
   if (name.starts_with(';') || name.starts_with("//")) return "a comment begins with #";

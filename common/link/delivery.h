@@ -20,8 +20,7 @@ struct Delivery {
   static constexpr uint64_t kLongInput = 8 * 1024;
   static constexpr size_t kBytes = 2 * sizeof(uint64_t);
   static constexpr size_t kMaxInChunk = 256;
-  // In place of a number of frames: the link's client is gone, so the node closes the link. Version 0.5.0 only deletes the
-  // receipt.
+  // In place of a number of frames: the link's client is gone, so the node closes the link.
   static constexpr uint64_t kAbandoned = UINT64_MAX;
 
   uint64_t link = 0;

@@ -126,7 +126,7 @@ void NodeEnd::stopped(bool needs_input) {
   caught_up_ |= !replaying() && (has_all || !needs_input);
 }
 
-// A proxy that runs 0.4.0, or has lost its own link, acknowledges only after its input.
+// A proxy that has lost its own link acknowledges only after its input.
 bool NodeEnd::may_pause_input() const {
   return received_ - executed_ >= Delivery::kLongInput &&
          (!awaited_ || seconds_without_delivery_ < kMaxSecondsWithoutDelivery);

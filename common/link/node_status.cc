@@ -1,5 +1,5 @@
 // The reply is an array of strings: the state, the replication ID, the former one, the offset, the zone, the tag of the
-// node's cursors, and "caught_up", "behind" or "" for its site. Version 0.5.0 sends only the first five.
+// node's cursors, and "caught_up", "behind" or "" for its site.
 #include "common/link/node_status.h"
 
 #include <algorithm>
@@ -35,13 +35,13 @@ std::string text_of(const NodeStatus& status) {
 
 // Later versions may add fields.
 std::optional<NodeStatus> parse_node_status(const resp::Reply& reply) {
-  if (reply.items.size() < 5) return std::nullopt;
+  if (reply.items.size() < 7) return std::nullopt;
   const auto state = std::ranges::find(kNodeStates, std::string_view(reply.items[0].text));
   const auto id = RunId::parse(reply.items[1].text), former_id = RunId::parse(reply.items[2].text);
   const auto offset = parse_int64(reply.items[3].text);
   if (state == kNodeStates.end() || !id || !former_id || !offset) return std::nullopt;
-  const uint64_t scan_tag = reply.items.size() > 5 ? parse_uint64(reply.items[5].text).value_or(0) : 0;
-  const auto site = std::ranges::find(kSiteStates, reply.items.size() > 6 ? std::string_view(reply.items[6].text) : "");
+  const uint64_t scan_tag = parse_uint64(reply.items[5].text).value_or(0);
+  const auto site = std::ranges::find(kSiteStates, std::string_view(reply.items[6].text));
   return NodeStatus{
       static_cast<NodeStatus::State>(state - kNodeStates.begin()),
       *id,

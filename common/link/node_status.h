@@ -31,8 +31,8 @@ struct NodeStatus {
   RunId id = {}, former_id = {};  // replication IDs; the former one may be zero
   int64_t offset = 0;
   std::string zone = {};
-  uint64_t scan_tag = 0;   // that its SCAN cursors have; 0 for version 0.5.0
-  Site site = Site::none;  // Version 0.5.0 does not report it.
+  uint64_t scan_tag = 0;  // that its SCAN cursors have
+  Site site = Site::none;
 };
 
 std::string text_of(const NodeStatus& status);  // in RESP

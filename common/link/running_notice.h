@@ -30,7 +30,7 @@ struct RunningNotice {
 std::string text_of(const RunningNotice& notice);  // a RESP3 push
 std::optional<RunningNotice> parse_running_notice(const resp::Reply& push);
 
-// A note that the proxy adds itself. A node of 0.4.0 disconnects the client for it, and so does not execute the request.
+// A note that the proxy adds itself.
 struct Rejection {
   enum class Kind : uint8_t {
     named,      // the request that begins at the position

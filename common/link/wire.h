@@ -73,7 +73,7 @@ struct Note {
 void put_note(std::string& notes, const Note& note);
 std::optional<Note> take_note(std::string_view& notes);  // nothing: malformed
 
-// In place of notes, its frame has the link's public tag (client_id.h) as a word. Version 0.4.0 has no tags.
+// In place of notes, its frame has the link's public tag (client_id.h) as a word.
 // With `proxy-receipts no`, each hexadecimal digit d of the replication ID is replaced by 15 - d.
 struct Welcome {
   LinkId link = 0;

@@ -41,7 +41,7 @@ std::vector<NodeCondition::Replica> replicas_of(const InfoText& info) {
   return replicas;
 }
 
-// Redis, Valkey and Holdfast 0.4.0 do not report whether they accept writes.
+// Redis and Valkey do not report whether they accept writes.
 std::string_view guess_write_obstacle(const InfoText& info, const NodeCondition& node) {
   if (node.loading) return "loading";
   if (info.find("strict_state") == "starting" || info.find("strict_state") == "fenced") return "fenced";

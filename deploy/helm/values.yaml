@@ -5,7 +5,7 @@
 #   imagePullSecrets: Secrets in addition to image.pullSecrets
 #   storageClass: the default of persistence.storageClass at the installation
 global: {}
-# Disregard them, as the chart of 0.4.0 did.
+# Disregard them.
 ignoreGlobal: false
 
 image:
@@ -138,8 +138,7 @@ backup:
     # With create, the default is <name>-archive.
     name: ""
     annotations: {}
-  # A PersistentVolumeClaim for this release's backups alone. You create it, so that it outlives the release. To use it for both
-  # a path in `to` and a schedule, it must be ReadWriteMany.
+  # A PersistentVolumeClaim for this release's backups alone. You create it, so that it outlives the release.
   existingClaim: ""
   # The volume on which files wait until they are stored. It needs room for twice the dataset's RDB file, and can only grow. The
   # default is persistence.size at its creation. Without persistence.enabled, it is an emptyDir.
@@ -163,16 +162,6 @@ backup:
   affinity: {}
   priorityClassName: ""
   extraVolumes: []
-
-  # The following values are deprecated, and a later release will remove them. Their pods also take the resources, variables,
-  # volumes, metadata and placement above.
-  # When a CronJob saves an RDB file of the primary on existingClaim, in cron's format, such as "@hourly". The volume keeps the
-  # 24 most recent files, and the first of each day for 30 days.
-  schedule: ""
-  timeoutSeconds: 3600
-  # Run a pod, <name>-backups, from which you can copy those files. Turn it off afterwards, because it can keep the volume from
-  # backups on other machines.
-  reader: false
 
 node:
   # With a memory limit, maxmemory is 75% of it, or 55% with sites.name.
@@ -314,7 +303,7 @@ networkPolicy:
 monitoring:
   auth:
     # Require a password for the metrics and live pages, but not for health checks. The PodMonitor sends it; give it to any
-    # other scraper first. Images up to 0.5.0 ignore it, and stay open.
+    # other scraper first.
     enabled: false
     # If this is empty, the chart generates a password, as it does for auth.password. Its Secret is <name>-http.
     password: ""

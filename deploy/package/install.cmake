@@ -23,14 +23,16 @@ install(FILES configs/node.conf configs/replica.conf configs/sentinel.conf confi
         DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast)
 install(DIRECTORY configs/recommended DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast)
 install(DIRECTORY deploy/systemd/ DESTINATION lib/systemd/system)
-install(PROGRAMS deploy/backup/holdfast-backup TYPE BIN)
 install(FILES ${package}/holdfast/lintian-overrides DESTINATION ${overrides} RENAME holdfast)
 install(FILES ${package}/holdfast-redis/lintian-overrides DESTINATION ${overrides} RENAME holdfast-redis ${redis})
 install(FILES ${package}/completion DESTINATION ${completions} RENAME holdfast-node)
 install(FILES ${package}/copyright ${package}/sysctl.conf DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(CODE "execute_process(COMMAND ${CMAKE_SOURCE_DIR}/${package}/pages
   \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_DOCDIR}\" COMMAND_ERROR_IS_FATAL ANY)")
-install(DIRECTORY deploy/prometheus deploy/grafana DESTINATION ${CMAKE_INSTALL_DOCDIR} PATTERN *_test.yml EXCLUDE)
+# The alert rules and the dashboard are in the chart, because Helm packs no file outside it. The other directories have links.
+install(FILES deploy/prometheus/prometheus.yml deploy/helm/files/alerts.yml DESTINATION ${CMAKE_INSTALL_DOCDIR}/prometheus)
+install(FILES deploy/helm/files/holdfast.json DESTINATION ${CMAKE_INSTALL_DOCDIR}/grafana)
+install(DIRECTORY deploy/grafana/provisioning DESTINATION ${CMAKE_INSTALL_DOCDIR}/grafana)
 install(CODE "execute_process(COMMAND ${CMAKE_SOURCE_DIR}/${package}/manuals $<TARGET_FILE_DIR:holdfast-node>
   \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_MANDIR}/man1\" COMMAND_ERROR_IS_FATAL ANY)")
 

@@ -57,14 +57,9 @@ std::string memory_error(const Evictor& evictor) {
   return fmt::format("OOM command not allowed when used memory is close to {}.", evictor.hard_limit_text());
 }
 
-// Returns why a request is refused for the sake of other sites or of the replicas.
-std::optional<std::string> refusal_for_replication(Node& node, const Request& request) {
-  if (const SiteWrites* site = site_writes(node.site())) {
-    if (auto refused = site->refusal(request)) return refused;
-  }
-  const command::CommandSpec& spec = request.spec();
-  if (!spec.has(command::kModule) || !spec.has(command::kWrite) || node.is_replica()) return std::nullopt;
-  return node.replication().module_write_refusal();
+std::optional<std::string> refusal_for_sites(Node& node, const Request& request) {
+  const SiteWrites* site = site_writes(node.site());
+  return site != nullptr ? site->refusal(request) : std::nullopt;
 }
 
 }  // namespace
@@ -146,7 +141,7 @@ std::optional<std::string> Admission::refusal(const Request& request) {
   }
   if (auto refused = refusal_by_user(request, in_multi)) return refused;
   if (has_read_only_link(request.session) && is_denied_to_readers(request)) return std::string(kReadOnly);
-  if (request.from == From::queue) return refusal_for_replication(node_, request);
+  if (request.from == From::queue) return refusal_for_sites(node_, request);
   if (client) {
     const Redirections* cluster = node_.redirections();
     if (auto redirected = cluster == nullptr ? redirection(request) : cluster->refusal(request)) return redirected;
@@ -163,7 +158,7 @@ std::optional<std::string> Admission::refusal(const Request& request) {
     if (!spec.has(command::kWhileRecovering) || pings_in_vain) return std::string(kRecoveringError);
   }
   if (auto refused = refusal_to_write(request, status)) return refused;
-  if (auto refused = refusal_for_replication(node_, request)) return refused;
+  if (auto refused = refusal_for_sites(node_, request)) return refused;
   if (!client) return out_of_memory ? std::optional(memory_error(node_.evictor())) : std::nullopt;
   if (auto refused = server::refusal_while_subscribed(request.session, request.command)) return refused;
   if (stale) return std::string(kMasterDown);

@@ -18,14 +18,11 @@ class HeldInput {
   size_t memory_bytes() const { return total_; }
 
   void limit_memory(size_t bytes) { limit_ = bytes; }
-  // The limit applies once a proxy has sent deliveries. With only 0.4.0's proxies, it would just delay their clients.
-  void enforce_limit() { enforced_ = true; }
-  bool is_full() const { return enforced_ && total_ >= limit_; }
+  bool is_full() const { return total_ >= limit_; }
 
  private:
   std::unordered_map<const server::Session*, size_t> counted_;
   size_t total_ = 0, limit_ = 0;
-  bool enforced_ = false;
 };
 
 }  // namespace holdfast::node

@@ -136,8 +136,8 @@ void ProxyLinks::add_script(std::string_view text, bool loaded) {
 
 // --- Files.
 
-// The body is the receipt table, followed by a record for each script, all as strings. Version 0.4.0 stops at the
-// empty string that precedes the other records.
+// The body is the receipt table, followed by a record for each script, all as strings. An empty string precedes
+// the other records, which the files of 0.4.0 do not have.
 std::shared_ptr<const std::string> ProxyLinks::snapshot() const {
   if (!in_use_) return nullptr;
   std::string records;

@@ -49,7 +49,7 @@ bool LinkWatches::end_turn(bool paused) {
   return withdraws;
 }
 
-// A replica sweeps too, because a successor that runs 0.5.0 would never delete the entries of its predecessor.
+// A replica sweeps too, because a successor that runs Redis or Valkey would never delete the entries of its predecessor.
 void LinkWatches::tick() {
   if (mirror_.empty() || mirror_.handed_over() || (!node_.is_replica() && !may_send())) return;
   if (const auto body = mirror_.sweep(links_.age_clock())) send(*body);

@@ -378,7 +378,7 @@ void LinkedClient::run_queued(std::span<const std::string_view> args, const std:
 }
 
 void LinkedClient::note_read(std::span<const std::string_view> args, size_t begin, bool in_exec) {
-  if (replaying() || session().reply_mode != server::ReplyMode::on || !links_.may_abridge()) return;
+  if (replaying() || session().reply_mode != server::ReplyMode::on) return;
   std::string request = reproducing_request(node_, session(), args, in_exec);
   if (request.empty()) return;
   auto add = [this, read = link::Read{begin, payload_bytes() - begin, std::move(request)}]() mutable {

@@ -354,7 +354,6 @@ bool ProxyLinks::retire_subscribers() {
 // --- Requests that wait.
 
 void ProxyLinks::take_deliveries(std::string_view deliveries) {
-  held_input_.enforce_limit();
   link::for_each_delivery(deliveries, [this](const link::Delivery& delivery) {
     flow_.take_delivery(delivery);
     watches_.mirror().take_delivery(delivery);

@@ -37,8 +37,7 @@ class ProxyLinks final : public LinkControl {
     std::function<void()> record_position;  // makes the AOF say where in the stream it is, and that receipts follow
     std::function<Result<>(server::Session&)> add_watcher;  // takes over the connection of a PROXY WATCH
     std::function<size_t()> count_watchers;
-    std::function<bool()> replica_needs_replies;  // see ReplicaTable::any_needs_replies()
-    std::function<bool()> is_announced;           // replica-announced
+    std::function<bool()> is_announced;  // replica-announced
   };
   // Must outlive the server's connections.
   ProxyLinks(Node& node, ReplicationLog& stream, Hooks hooks);
@@ -90,7 +89,6 @@ class ProxyLinks final : public LinkControl {
   void subscriber_lost(link::LinkId link) { returning_.subscriber_lost(link); }
   void count_silent(bool silent) { silent ? ++silent_links_ : --silent_links_; }
   RunningRequest& running() { return running_; }
-  bool may_abridge() const { return !hooks_.replica_needs_replies(); }
   ReceiptFlow& receipts() { return flow_; }
   Subscribers& subscribers() { return subscribers_; }
   KeyspaceEvents& events() { return events_; }

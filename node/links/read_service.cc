@@ -95,7 +95,7 @@ std::optional<uint64_t> ReadOnlyLink::foreign_cursor(std::span<const std::string
   return tag == 0 || tag == scan_tag(node_.keys().seed()) ? std::nullopt : std::optional(tag);
 }
 
-// The proxy leaves the client here if that node is gone, or if the proxy runs 0.5.0. The scan then starts over.
+// The proxy leaves the client here if that node is gone. The scan then starts over.
 ReadOnlyLink::Move ReadOnlyLink::await_move() {
   constexpr Millis kPatience{250};
   const Instant now = node_.server().now();

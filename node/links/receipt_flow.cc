@@ -37,7 +37,6 @@ void ReceiptFlow::write_receipts() {
       client->receipt_written(logged);
       continue;
     }
-    // Version 0.4.0 ignores the first record, and learns from the second that it must not repeat the writes.
     if (const std::string abridged = client->abridge(receipt, logged); !abridged.empty()) {
       const std::string_view words[] = {"PING", abridged};
       effects.add_to_envelope({Effect::kNoDb, words});

@@ -117,9 +117,9 @@ void add_backups(metrics::MetricSet& set, const NodeFacts& facts, const metrics:
   }
   if (!success || !failure) return;
   set.gauge("holdfast_backup_last_success_timestamp_seconds",
-            "When holdfast-backup last stored a backup of this node, or 0.", *success / 1000, group);
+            "When a backup script last reported a success to this node, or 0.", *success / 1000, group);
   set.gauge("holdfast_backup_last_failure_timestamp_seconds",
-            "When holdfast-backup last reported a failure to this node, or 0.", *failure / 1000, group);
+            "When a backup script last reported a failure to this node, or 0.", *failure / 1000, group);
 }
 
 void add_memory_pressure(metrics::MetricSet& set, const metrics::InfoText& info) {

@@ -2,8 +2,7 @@
 // over before a planned failover. Pure.
 //
 // A successor that took a missing receipt for a request that never ran would repeat a write. Such a primary therefore
-// welcomes its links with an alias of its replication ID. The alias comes back in the claim, even through a proxy of
-// 0.4.0, and a node of 0.4.0 refuses it as an unknown history.
+// welcomes its links with an alias of its replication ID. The alias comes back in the claim.
 #pragma once
 
 #include <expected>

@@ -1,5 +1,5 @@
-// What nodes tell their replicas and their AOF about proxy links and sites. A record is the only argument of a PING, which Redis,
-// Valkey and earlier versions of Holdfast execute without effect. Pure.
+// What nodes tell their replicas and their AOF about proxy links and sites. A record is the only argument of a PING, which Redis
+// and Valkey execute without effect. Pure.
 #pragma once
 
 #include <optional>
@@ -21,7 +21,7 @@ struct StreamRecord {
     handover = 'K',          // see DeferredReceipts
     quiet = 'Q',             // see QuietPeriod
     notification = 'N',      // a keyspace notification, which the AOF does not get
-    event_classes = 'C',     // the value of notify-keyspace-events for Holdfast 0.5.0, which the AOF does not get
+    event_classes = 'C',     // Only primaries of 0.6.0 send it. It repeats a setting, so replicas skip it.
     setting_changes = 'G',   // see node/settings/setting_table.h
     settings_table = 'H',    // the whole table, after a sync and in an AOF base that consists of commands
     watches = 'V',           // see WatchMirror; the AOF does not get it

@@ -1,4 +1,4 @@
-// What holdfast-backup and the archiver have reported to this node with REPLCONF BACKUP. Pure.
+// What the archiver and an operator's backup scripts have reported to this node with REPLCONF BACKUP. Pure.
 //
 // Only they know whether a file was verified and stored. They report with REPLCONF because every user who can
 // fetch an RDB file already has that command. The times are neither saved nor replicated: the alert rules remember them

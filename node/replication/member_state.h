@@ -34,7 +34,7 @@ struct MemberState {
   };
   struct Replica {
     Endpoint address;
-    bool foreign = false;  // it sends no identity: Redis, Valkey or an older Holdfast
+    bool foreign = false;  // it sends no identity: Redis or Valkey
     bool operator==(const Replica&) const = default;
   };
 

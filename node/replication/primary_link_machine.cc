@@ -202,7 +202,6 @@ void PrimaryLinkMachine::apply(HandshakeStep step, Instant now, LinkActions& act
   if (followed) {
     upstream_ = step.upstream;
     source_dialect_ = std::move(step.dialect);
-    outdated_source_ = step.outdated_source ? std::optional(primary_) : std::nullopt;
     actions.push_back(Takeover{.what = Takeover::What::followed});
   }
   switch (step.verdict) {

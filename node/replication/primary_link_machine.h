@@ -116,8 +116,6 @@ class PrimaryLinkMachine {
   // Returns what the present connection leads to, from Takeover::What::followed on; nothing if it was not asked.
   const std::optional<Upstream>& upstream() const { return upstream_; }
   const SourceDialect& source_dialect() const { return source_dialect_; }  // of the last PSYNC that succeeded
-  // Returns the source of that PSYNC, once, if it runs a version of Holdfast without JSON and Bloom filters.
-  std::optional<Endpoint> take_outdated_source() { return std::exchange(outdated_source_, std::nullopt); }
 
  private:
   enum class Phase : uint8_t { idle, waiting, connecting, handshake, payload, loading, streaming };
@@ -140,7 +138,6 @@ class PrimaryLinkMachine {
   bool takeover_ = false;
   std::optional<Upstream> upstream_;
   SourceDialect source_dialect_;
-  std::optional<Endpoint> outdated_source_;
   bool spooling_ = false;
   std::optional<Instant> gone_since_;  // the connection was lost while its payload loads
   bool synced_ = false;

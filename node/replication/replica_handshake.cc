@@ -81,7 +81,16 @@ HandshakeStep ReplicaHandshake::line(std::string_view line) {
       if (starts(line, kMemberReply)) source_.identity = parse_identity(line.substr(kMemberReply.size()));
       if (source_.identity) source_.node = source_.identity->node;
       source_.sends_open_slots |= source_.identity.has_value();
+      asks_for_backup_option_ = source_.identity && !line.contains(kReleaseField);
       // Mistaking the source for one without an identity would skip the checks.
+      if (must_wait(line) || starts(line, "-BUSY")) come_later(step, line);
+      break;
+    case Expect::backup:
+      if (starts(line, "-ERR Unrecognized REPLCONF option")) {
+        fail_with(step,
+                  "The primary runs a Holdfast release before 0.6.0, so this node cannot replicate from it. Run 0.6.0 "
+                  "here, and upgrade the whole group to 0.6.0 first.");
+      }
       if (must_wait(line) || starts(line, "-BUSY")) come_later(step, line);
       break;
     case Expect::node_id:
@@ -94,7 +103,6 @@ HandshakeStep ReplicaHandshake::line(std::string_view line) {
     case Expect::version:
       source_.sends_open_slots = line.ends_with("option: plain-port");  // only Valkey stops there
       if (source_.sends_open_slots) dialect_.inferred = CommandDialect::valkey;
-      source_is_holdfast_ = !error || line.ends_with("option: process");
       asks_redis_version_ = settings_.resume && line.ends_with("option: version");
       break;
     case Expect::rdb_channel:
@@ -110,7 +118,10 @@ HandshakeStep ReplicaHandshake::line(std::string_view line) {
 
 void ReplicaHandshake::options_answered(HandshakeStep& step) {
   SourceJudge* judge = settings_.judge;
-  if (judge != nullptr && !source_.identity && judge->needs_node_id() && !std::exchange(asked_node_id_, true)) {
+  if (std::exchange(asks_for_backup_option_, false)) {
+    add_command(step.send, {"REPLCONF", "backup", "?"});  // 0.6.0 rejects only the argument, and changes nothing.
+    expected_.push_back(Expect::backup);
+  } else if (judge != nullptr && !source_.identity && judge->needs_node_id() && !std::exchange(asked_node_id_, true)) {
     add_command(step.send, {"CLUSTER", "MYID"});
     expected_.push_back(Expect::node_id);
   } else if (std::exchange(asks_redis_version_, false)) {
@@ -160,7 +171,7 @@ void ReplicaHandshake::send_options(HandshakeStep& step) {
   resp::Writer(step.send).command(abilities);
   expected_.push_back(Expect::capa);
   // A primary applies the options in order, up to the first that it does not know. Valkey stops at plain-port, and sends
-  // its own format. Holdfast reads on and sends Redis's, because in Valkey's format 0.3.0 omits the state of producers.
+  // its own format. Holdfast reads on and sends Redis's, which has the state of producers.
   const std::string plain_port = std::to_string(settings_.plain_port);
   std::vector<std::string_view> options{"REPLCONF", "version", kValkeyFormat, "plain-port",
                                         plain_port, "version", kRedisFormat};
@@ -229,7 +240,6 @@ void ReplicaHandshake::on_psync_reply(std::string_view line, HandshakeStep& step
   if (words.size() > 2) dialect_.reported = DialectTimeline::parse(words.back());
   if (dialect_.reported) words.pop_back();
   step.dialect = dialect_;
-  step.outdated_source = source_is_holdfast_ && !dialect_.reported;
   if (words[0] == "+FULLRESYNC") {
     const auto id = words.size() == 3 ? RunId::parse(words[1]) : std::nullopt;
     const auto offset = words.size() == 3 ? parse_int64(words[2]) : std::nullopt;

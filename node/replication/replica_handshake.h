@@ -2,10 +2,12 @@
 //
 //   PING -> [AUTH] REPLCONF listening-port [REPLCONF ip-address] REPLCONF capa, REPLCONF version [REPLCONF member]
 //           [REPLCONF voter] (sent together)
-//        -> [CLUSTER MYID] [REPLCONF rdb-channel] -> PSYNC -> verdict
+//        -> [REPLCONF backup] [CLUSTER MYID] [REPLCONF rdb-channel] -> PSYNC -> verdict
 //
 // REPLCONF version tells the primary which RDB format this replica reads. Redis refuses the option.
 // A partial resync brings no RDB file that names its writer, so "rdb-channel 0" then tells Redis 8 from older versions.
+// Holdfast before 0.6.0 is refused. Later releases than 0.6.0 name themselves in the reply to REPLCONF member, and 0.6.0
+// differs from earlier ones only in that it knows REPLCONF backup.
 // Only PING, AUTH and PSYNC must succeed: an old primary may refuse the options. The primary sends empty lines as a
 // sign of life while it prepares an answer. Each connection needs its own object.
 #pragma once
@@ -25,12 +27,14 @@
 
 namespace holdfast::node {
 
+// Follows the identity in the reply to REPLCONF member, and precedes the primary's version.
+inline constexpr std::string_view kReleaseField = ";release=";
+
 // Strict mode (docs/internals/strict-mode.md): what a replica says of its data.
 struct CopyGreeting {
   RunId copy;
-  uint64_t promised = 0;  // follow no primary of a lower epoch
-  // Differs for each process. Version 0.4.0 sends none, and does not understand -TWIN.
-  std::optional<RunId> process{};
+  uint64_t promised = 0;           // follow no primary of a lower epoch
+  std::optional<RunId> process{};  // differs for each process
 };
 
 struct HandshakeSettings {
@@ -58,7 +62,6 @@ struct HandshakeStep {
   bool voter_id_taken = false;       // retry_later: the primary knows another node by the ID in the greeting
   std::optional<Upstream> upstream;  // full_resync, resumed: the answer to `greeting`
   SourceDialect dialect;             // full_resync, resumed
-  bool outdated_source = false;      // full_resync, resumed: a Holdfast without JSON and Bloom filters
   std::vector<Notice> notices;
 };
 
@@ -70,7 +73,20 @@ class ReplicaHandshake {
   HandshakeStep line(std::string_view line);  // takes one reply without its line end; not after a final verdict
 
  private:
-  enum class Expect : uint8_t { pong, auth, port, ip, capa, version, member, voter, node_id, rdb_channel, psync };
+  enum class Expect : uint8_t {
+    pong,
+    auth,
+    port,
+    ip,
+    capa,
+    version,
+    member,
+    backup,
+    voter,
+    node_id,
+    rdb_channel,
+    psync
+  };
 
   void send_options(HandshakeStep& step);
   void options_answered(HandshakeStep& step);
@@ -84,7 +100,7 @@ class ReplicaHandshake {
   std::deque<Expect> expected_;
   Source source_;
   SourceDialect dialect_;
-  bool source_is_holdfast_ = false;
+  bool asks_for_backup_option_ = false;
   bool asks_redis_version_ = false;
   bool offered_vote_ = false;
   bool asked_node_id_ = false;

@@ -57,12 +57,6 @@ size_t ReplicaTable::observers() const {
       replicas_, [](const auto& item) { return item.second.attached() && item.second.observer; }));
 }
 
-bool ReplicaTable::any_needs_replies() const {
-  return std::ranges::any_of(replicas_, [](const auto& item) {
-    return item.second.holdfast && !item.second.proxy_reads && !item.second.observer;
-  });
-}
-
 OpenSlotReaders ReplicaTable::open_slot_readers() const {
   OpenSlotReaders readers;
   bool others = false;

@@ -42,7 +42,6 @@ struct AttachedReplica {
   bool psync2 = false;             // understands +CONTINUE with an id
   bool valkey = false;             // has announced a version of Valkey
   bool holdfast = false;           // has sent an option that only Holdfast sends
-  bool proxy_reads = false;        // reproduces the reads in the receipts of proxy links
   bool module_types = false;       // has announced JSON documents and Bloom filters
   bool reads_settings = false;     // understands the records of replicated users and options
   bool warned_of_modules = false;  // the server log says that it needs them
@@ -69,9 +68,10 @@ struct AttachedReplica {
   bool acknowledges() const {
     return phase == ReplicaPhase::online && !observer;
   }  // its acknowledgements mean something
-  // An outdated Holdfast is never sent such writes, but Redis and Valkey are, and do not announce their modules.
-  bool may_skip_module_writes() const { return !module_types && !holdfast && !copy; }
-  std::string name() const;  // its address, for messages
+  // Every replica of Holdfast has announced the records of settings since 0.6.0.
+  bool is_outdated() const { return (holdfast || copy) && !reads_settings && !observer; }
+  bool may_skip_module_writes() const { return !module_types; }  // Redis and Valkey do not announce their modules.
+  std::string name() const;                                      // its address, for messages
 };
 
 // Cluster mode: how the attached replicas learn of open slots.
@@ -90,8 +90,6 @@ class ReplicaTable {
 
   size_t attached() const;  // includes the observers
   size_t observers() const;
-  // Returns whether a replica may keep the receipts of proxy links, but cannot reproduce reads, like version 0.4.0.
-  bool any_needs_replies() const;
   OpenSlotReaders open_slot_readers() const;
   // Counts the online replicas heard within `max_lag`.
   size_t good(Instant now, Seconds max_lag) const;

@@ -96,8 +96,6 @@ class Replication {
   virtual void command_not_applied(std::string_view name, std::string_view error) = 0;
   // Makes this replica discard its position and sync fully, once the primary's current command has returned.
   virtual void request_full_sync(std::string_view /*reason*/) {}
-  // Returns the error for a write to a JSON document or Bloom filter, if a connected replica could not apply it.
-  virtual std::optional<std::string> module_write_refusal() const { return std::nullopt; }
 
   // --- The stream.
   virtual int64_t offset() const = 0;  // master_repl_offset

@@ -102,7 +102,7 @@ void ReplicationLog::forward(std::string_view bytes, StreamContent content) {
 void ReplicationLog::start_stream(int64_t position) {
   stream_.start(position);
   dialects_ = {};
-  last_module_write_ = -1;
+  has_module_write_ = false;
   active_ = true;
   selected_db_ = -1;
 }

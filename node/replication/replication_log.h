@@ -35,7 +35,7 @@ inline constexpr std::string_view kGetackSynced = "FACK";  // the last word of a
 
 // Cluster mode: the capability of a replica that reads open slots, and the option of REPLCONF GETACK that carries them.
 inline constexpr std::string_view kOpenSlotsWord = "open-slots";
-// The capability of a replica that reproduces the reads in the receipts of proxy links.
+// The capability of a replica that reproduces the reads in the receipts of proxy links. Only primaries of 0.6.0 check it.
 inline constexpr std::string_view kProxyReadsWord = "proxy-reads";
 // The capability of a replica that has JSON documents and Bloom filters, and reads the dialects in the reply to PSYNC.
 inline constexpr std::string_view kModuleTypesWord = "json-bloom";
@@ -64,8 +64,7 @@ class ReplicationLog final : public EffectSink {
   DialectTimeline& dialects() { return dialects_; }
   const DialectTimeline& dialects() const { return dialects_; }
   CommandDialect dialect() const { return dialects_.at(offset()); }  // of the next command
-  // Returns whether the stream from this offset on writes a JSON document or a Bloom filter.
-  bool has_module_write_from(int64_t offset) const { return last_module_write_ >= offset; }
+  bool has_module_write() const { return has_module_write_; }        // of a JSON document or a Bloom filter
 
   // --- The stream of a primary. A replica drops what it is fed.
   void feed(const Effect& effect) override;
@@ -78,10 +77,10 @@ class ReplicationLog final : public EffectSink {
   void feed_getack(bool synced);
   // Strict mode: begins an epoch, or repeats its marker. `committed`: the offset up to which enough copies have the data.
   void feed_marker(uint64_t epoch, int64_t committed);
-  // Strict mode: tells the replicas who the voters are. Other servers and older versions ignore the argument.
+  // Strict mode: tells the replicas who the voters are. Redis and Valkey ignore the argument.
   void feed_voters(std::string_view argument) { feed_question({"REPLCONF", "GETACK", argument}); }
-  // Cluster mode: passes on a change of the open slots. It follows the arguments of a REPLCONF GETACK, where Redis,
-  // Valkey and older versions ignore it.
+  // Cluster mode: passes on a change of the open slots. It follows the arguments of a REPLCONF GETACK, where Redis
+  // and Valkey ignore it.
   void feed_open_slots(std::string_view text);
   void set_quiet(bool quiet) { quiet_ = quiet; }  // sends no pings, so that the offset stands still
   // Drops whatever is fed, so that the offset stays where it is. Nothing may be written meanwhile: this is for messages.
@@ -97,7 +96,7 @@ class ReplicationLog final : public EffectSink {
   // --- The stream of a replica: the primary's bytes, after they were applied.
   void forward(std::string_view bytes, StreamContent content = StreamContent::write);
   // Notes that the next command or transaction writes a JSON document or a Bloom filter.
-  void note_module_write() { last_module_write_ = offset(); }
+  void note_module_write() { has_module_write_ = true; }
 
   // Starts the stream for the first replica. A primary without a stream has no past to continue from, so its history
   // gets a new id.
@@ -164,7 +163,7 @@ class ReplicationLog final : public EffectSink {
   History history_;      // without its offsets
   std::optional<HistoryPosition> loaded_position_;
   DialectTimeline dialects_;
-  int64_t last_module_write_ = -1;
+  bool has_module_write_ = false;
   bool active_ = false;
   bool replica_ = false;
   bool has_history_ = false;  // as a replica: the data set is a prefix of history id_ at offset()

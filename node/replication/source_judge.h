@@ -24,10 +24,10 @@ struct Upstream {
 
 // What the handshake has learned before PSYNC.
 struct Source {
-  std::optional<Identity> identity;  // empty for Redis, Valkey and older versions of Holdfast
+  std::optional<Identity> identity;  // empty for Redis and Valkey
   std::optional<RunId> node;         // its cluster node ID, if it has told it
   std::optional<Upstream> upstream;
-  bool sends_open_slots = false;  // in cluster mode: Valkey does, and Redis and older versions of Holdfast do not
+  bool sends_open_slots = false;  // in cluster mode: Holdfast and Valkey do, and Redis does not
 };
 
 class SourceJudge {

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "common/base/version.h"
+#include "node/replication/replica_handshake.h"
 
 namespace holdfast::node {
 
@@ -514,7 +516,8 @@ ProtocolReply RoleMachine::greeted(const Requester& replica, std::string_view id
   // A voter does not follow a strict-mode primary that has restarted, and the election may need it at its new address.
   if (strict_.on() && unconfirmed_ && !membership_.joined() && parsed->group) parsed->holding = true;
   if (!replica.observer) membership_.greeted(replica.connection, replica.address, std::move(*parsed));
-  return ProtocolReply::status("MEMBER " + text_of(membership_.identity()));
+  return ProtocolReply::status(
+      fmt::format("MEMBER {}{}{}", text_of(membership_.identity()), kReleaseField, holdfast_version()));
 }
 
 void RoleMachine::heard_hello(uint64_t connection, std::string_view message) {

@@ -70,7 +70,7 @@ std::optional<SentinelOrder> parse_sentinel_order(Words words) {
   auto order = parse_unscoped(words.first(words.size() - 3));
   if (!order || (!group && tail[1] != "-") || !generation) return std::nullopt;
   const auto add_scope = [&](auto& each) {
-    each.scope = {.given = true, .group = group, .generation = *generation};
+    each.scope = {.group = group, .generation = *generation};
     return *generation <= each.epoch;
   };
   return std::visit(add_scope, *order) ? order : std::nullopt;

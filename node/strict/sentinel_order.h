@@ -14,10 +14,9 @@
 
 namespace holdfast::node {
 
-// IN <group> <generation>, which may end any order. <group> is "-" if the sentinel knows no group ID. Older sentinels leave
-// it out, and their orders belong to generation 0.
+// IN <group> <generation>, which may end any order. <group> is "-" if the sentinel knows no group ID. The default is
+// IN - 0.
 struct OrderScope {
-  bool given = false;
   std::optional<RunId> group{};
   uint64_t generation = 0;
 };
@@ -52,7 +51,7 @@ struct RecordNews {
   RunId sentinel;
   std::optional<uint64_t> promised;
   std::optional<RunId> forgotten;
-  OrderScope scope{};  // a sentinel that gives it repeats its report every few seconds
+  OrderScope scope{};
 };
 using SentinelOrder = std::variant<FenceOrder, PromoteOrder, FollowOrder, RecordNews>;
 

@@ -397,7 +397,7 @@ Result<> StrictMachine::heard(const RecordNews& news) {
   if (!list_ || news.epoch != list_->record().epoch) {
     return fail("STALEEPOCH {} This node is not the primary of epoch {}", promised(), news.epoch);
   }
-  list_->keeper_heard(news.sentinel, news.scope.given, env_.clock.now());
+  list_->keeper_heard(news.sentinel, env_.clock.now());
   if (news.forgotten) {
     list_->forget_keeper(*news.forgotten);
   } else if (!news.promised) {
@@ -543,9 +543,10 @@ Result<> StrictMachine::admit(const CopyGreeting& greeting, const Greeter& from)
                 owners_.address_of(greeting.copy));
   } else {
     ++twins_refused_;
-    env_.warning("Replica {} has the same voter ID as {}, probably because its directory is a copy. {}", from.address,
-                 is_own ? "this primary" : owners_.address_of(greeting.copy),
-                 greeting.process ? "It will continue with a new ID." : "It cannot replicate until it is upgraded.");
+    env_.warning(
+        "Replica {} has the same voter ID as {}, probably because its directory is a copy. "
+        "It will continue with a new ID.",
+        from.address, is_own ? "this primary" : owners_.address_of(greeting.copy));
   }
   return fail("TWIN Another node has this voter ID");
 }

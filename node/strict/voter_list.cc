@@ -114,15 +114,15 @@ void VoterList::saved(uint64_t version, const RunId& sentinel) {
   if (offers && offered_.size() < GroupRecord::kMaxMembers) offered_.insert(sentinel);
 }
 
-void VoterList::keeper_heard(const RunId& keeper, bool repeats, Instant now) {
+void VoterList::keeper_heard(const RunId& keeper, Instant now) {
   if (!record_.has_keeper(keeper) && !published().has_keeper(keeper)) return;
-  live_until_[keeper] = repeats ? now + kKeeperSilence : Instant::max();
+  live_until_[keeper] = now + kKeeperSilence;
   count_keepers();
 }
 
-// Without a keeper that repeats its reports, silence says nothing.
+// Until a keeper has reported, silence says nothing.
 void VoterList::count_keepers() {
-  if (std::ranges::all_of(live_until_, [](const auto& entry) { return entry.second == Instant::max(); })) return;
+  if (live_until_.empty()) return;
   std::vector<Instant> limits;
   for (const RunId& keeper : record_.keepers) {
     const auto found = live_until_.find(keeper);

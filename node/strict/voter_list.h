@@ -66,8 +66,8 @@ class VoterList {
   void detached(const RunId& copy, Instant now);
   // A sentinel has saved the record of this epoch with this version. One that is no keeper offers to be one by that.
   void saved(uint64_t version, const RunId& sentinel);
-  // A sentinel has reported on any record. `repeats`: it does so every few seconds. Older ones do not, and count as live.
-  void keeper_heard(const RunId& keeper, bool repeats, Instant now);
+  // A sentinel has reported on any record, as it does every few seconds.
+  void keeper_heard(const RunId& keeper, Instant now);
   // A sentinel has reported that this keeper is gone.
   void forget_keeper(const RunId& sentinel) { leaving_.insert(sentinel); }
 

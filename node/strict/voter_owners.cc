@@ -15,8 +15,7 @@ VoterOwners::Verdict VoterOwners::judge(const CopyGreeting& greeting, const Gree
   if (found == owners_.end()) return Verdict::owner;
   Owner& owner = found->second;
   const bool same_address = owner.from.address == from.address;
-  // Version 0.4.0 cannot change its ID on request, so it would never replicate again after a move.
-  if (owner.closed_as != kOpen) return same_address || !greeting.process ? Verdict::owner : Verdict::elsewhere;
+  if (owner.closed_as != kOpen) return same_address ? Verdict::owner : Verdict::elsewhere;
   if (!same_address) return Verdict::twin;
   if (owner.process == greeting.process) return Verdict::owner;
 

@@ -25,9 +25,8 @@ using Words = std::vector<std::string>;
 std::string text_of(Epoch epoch) { return fmt::format("{}", epoch.value); }
 
 Words with_scope(Words words, const StrictTerms& terms) {
-  if (const auto& scope = terms.scope) {
-    words.insert(words.end(), {"IN", scope->group ? scope->group->str() : "-", fmt::format("{}", scope->generation)});
-  }
+  const StrictScope& scope = terms.scope;
+  words.insert(words.end(), {"IN", scope.group ? scope.group->str() : "-", fmt::format("{}", scope.generation)});
   return words;
 }
 

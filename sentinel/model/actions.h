@@ -72,7 +72,7 @@ struct RoleExtras {
 
 // The group and the generation of the membership record to which an order in strict mode belongs.
 struct StrictScope {
-  std::optional<RunId> group;
+  std::optional<RunId> group{};
   uint64_t generation = 0;
 };
 
@@ -86,7 +86,7 @@ struct StrictTerms {
   std::optional<Epoch> promised{};   // report_record: this forbids to save it
   std::optional<RunId> forgotten{};  // report_record: this keeper is gone
   bool recovery = false;             // fence: this epoch may lose committed writes
-  std::optional<StrictScope> scope{};
+  StrictScope scope{};
 };
 
 // The arguments of SLAVEOF GROUP, by which a node learns its group. It confirms a primary, and tells a replica for which
@@ -97,7 +97,7 @@ struct GroupTerms {
   RunId branch{};  // of the primary's history
   std::string name{};
   std::vector<Endpoint> members{};
-  MemberEntries entries{};  // only for a node that inherits them, because version 0.4.0 rejects the argument
+  MemberEntries entries{};  // only for a node that inherits them
   bool operator==(const GroupTerms&) const = default;
 };
 

@@ -92,8 +92,6 @@ void add_proxy_rows(config::Registry& registry, ProxyOptions& options) {
       "Milliseconds for which clients wait for a primary. After that, new clients are refused until one serves.");
   registry.memory("proxy-max-memory", options.max_memory, 1 << 20, INT64_MAX, kFlags,
                   "Limit for the buffers of all clients. Near it, large requests and replies wait for their turn.");
-  registry.integer("proxy-trunks", options.trunks, 0, 16, kFlags,
-                   "Connections to each node that the clients share; 0 gives each client its own.");
   registry.boolean("proxy-share-port", options.share_port, kFlags,
                    "Let several proxies listen on the same port, for more cores or an upgrade.");
   registry.boolean(

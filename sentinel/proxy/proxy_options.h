@@ -31,7 +31,6 @@ struct ProxyOptions : config::ServerOptions {
   std::string sentinel_user, sentinel_pass, sentinel_pass_file;
   Millis hold_time{30'000};
   uint64_t max_memory = uint64_t{1} << 30;
-  uint32_t trunks = 1;
   bool share_port = false;
   bool disconnect_tracking = false;
   uint16_t read_port = 0, read_tls_port = 0;

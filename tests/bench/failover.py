@@ -42,7 +42,7 @@ def failover(bench: Bench) -> None:
 
 def start_group(bench: Bench, stack: contextlib.ExitStack, make: Make, mode: str, **options: Any) -> ReplicatedGroup:
     if mode == RECOMMENDED:
-        return RecommendedGroup(stack, make, bench.makes, **options)
+        return RecommendedGroup(stack, make, **options)
     return ReplicatedGroup(stack, make, 2, mode == STRICT, **options)
 
 

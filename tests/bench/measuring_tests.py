@@ -94,9 +94,9 @@ GROUPS = {
     "trunk-latency": Group(
         "integration/proxy/test_trunk_cost.py",
         {"HOLDFAST_PROXY_ROUNDS": "5", "PYTEST_ADDOPTS": "-k latency"},
-        "The p99 latency in µs of 2,000 small GETs per second from 50 clients of one proxy, as medians, and relative to a connection for each "
-        "client. The goal beside another client is a ratio of 2. Packets are lost in both directions between the proxy and the node.",
-        ("", "proxy-trunks 0", "proxy-trunks 1", "proxy-trunks 4"),
+        "The p99 latency in µs of 2,000 small GETs per second from 50 clients of one proxy, as medians. "
+        "Packets are lost in both directions between the proxy and the node.",
+        ("", "p99"),
     ),
     "proxy-haproxy": Group(
         "integration/proxy/test_proxy_cost.py::test_what_a_request_costs",

@@ -10,7 +10,7 @@ import machine
 import samples
 from bench import wait_until
 from replicated import NAME, ReplicatedGroup
-from servers import OTHER, Make, Server
+from servers import Make, Server
 
 # ReplicatedGroup places and connects the nodes itself, Server disables snapshots, and the load generator does not log in.
 LEFT_OUT = {"save", "group-name", "group-members", "group-size", "bind", "port", *samples.NO_PASSWORDS, *samples.NO_HTTP}
@@ -48,12 +48,9 @@ class Archiver(Server):
 
 
 class RecommendedGroup(ReplicatedGroup):
-    """When two builds are compared, the other one may be the previous release. Then neither gets what that release is missing."""
-
-    def __init__(self, stack: contextlib.ExitStack, make: Make, makes: list[Make], **options: Any) -> None:
-        self.compared = any(each.name == OTHER for each in makes)
+    def __init__(self, stack: contextlib.ExitStack, make: Make, **options: Any) -> None:
         self.archiver: Archiver | None = None
-        super().__init__(stack, make, 2, True, **(node_options(*(samples.NEWER_OPTIONS if self.compared else ())) | options))
+        super().__init__(stack, make, 2, True, **(node_options() | options))
 
     def servers(self) -> list[Server]:
         return [*super().servers(), *filter(None, [self.archiver])]
@@ -63,8 +60,7 @@ class RecommendedGroup(ReplicatedGroup):
 
     def start_archiver_and_proxy(self) -> Server:
         """Returns the proxy. The group must have settled."""
-        if not self.compared:
-            self.archiver = self.stack.enter_context(Archiver(self))
+        self.archiver = self.stack.enter_context(Archiver(self))
         return self.start_proxy()
 
     def wait_for_replicas(self) -> None:

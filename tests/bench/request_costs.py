@@ -7,7 +7,6 @@ from collections.abc import Callable
 
 import callgrind
 import machine
-import samples
 from callgrind import LAUNCHER, Counter, Counts
 from clients import load
 from deployed import OPTIONS
@@ -47,9 +46,8 @@ def replicated(stack: contextlib.ExitStack, make: Make, strict: bool = False, **
 
 
 def recommended(stack: contextlib.ExitStack, make: Make) -> dict[str, Server]:
-    """Both builds get the recommended node's settings, so those that the previous release would refuse are left out."""
     # I/O threads would make the counts vary.
-    return replicated(stack, make, strict=True, **node_options("io-threads", *samples.NEWER_OPTIONS))
+    return replicated(stack, make, strict=True, **node_options("io-threads"))
 
 
 ROWS: dict[Setup, list[Work]] = {

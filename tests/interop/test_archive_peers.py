@@ -12,7 +12,8 @@ from newer_servers import newer_server
 from releases import PREVIOUS, needs_previous
 
 pytestmark = pytest.mark.ours
-PEERS = [REDIS, tiers.long("redis=8.8.0"), "valkey=9.1.0", pytest.param("previous", marks=needs_previous)]
+OTHERS = [REDIS, tiers.long("redis=8.8.0"), "valkey=9.1.0"]
+PEERS = [*OTHERS, pytest.param("previous", marks=needs_previous)]
 
 
 def kind_of(peer: str) -> str:
@@ -67,8 +68,8 @@ def test_a_peers_group_is_archived_from_a_replica_across_failovers(space: Worksp
     assert [(second, archiver.restored_digest(second)) for second, _ in states] == states
 
 
-@pytest.mark.parametrize("peer", PEERS)
-def test_an_older_primary_neither_waits_for_the_archiver_nor_hands_over_to_it(space: Workspace, peer: str) -> None:
+@pytest.mark.parametrize("peer", OTHERS)
+def test_a_peers_primary_neither_waits_for_the_archiver_nor_hands_over_to_it(space: Workspace, peer: str) -> None:
     primary = space.node("primary", SOURCE, kind=kind_of(peer))
     archiver = Archiver(space, nodes=[primary]).start()
     replica = space.node("replica", SOURCE + f"replicaof 127.0.0.1 {primary.port}\n", kind=kind_of(peer))

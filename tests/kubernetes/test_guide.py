@@ -84,22 +84,6 @@ def test_rotating_the_password_in_a_shared_secret(shell: Callable[..., None], na
     )
 
 
-@pytest.mark.parametrize("tls", [False, True], ids=["tcp", "tls"])
-def test_restoring_a_scheduled_backup(shell: Callable[..., None], namespace: Namespace, tmp_path: pathlib.Path, tls: bool) -> None:
-    namespace.add_certificate(tmp_path)
-    namespace.provide_volume("backups")
-    api(f"{namespace.path}/persistentvolumeclaims", "POST", {
-        "metadata": {"name": "backups"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
-    schedule, fetch = commands("Schedule backups")
-    values = "tls.existingSecret=tls,tls.authClients=true,tls.announceHostnames=true" if tls else "auth.secondPassword=second"
-    shell(
-        install_with(f"auth.password=first,{values}"), "password=first", *(commands("TLS") if tls else []),
-        eventually("cli set greeting hello"), schedule,
-        "kubectl create job now --from=cronjob/shop-holdfast-backup", "kubectl wait --for=condition=Complete job/now --timeout=120s",
-        fetch, "cli set greeting changed", commands("Back up and restore")[1], expect("cli get greeting", "hello"),
-    )
-
-
 @pytest.mark.parametrize("tls", [False, True], ids=["remote", "volume-tls"])
 def test_undoing_a_flush_from_the_continuous_backup(shell: Callable[..., None], namespace: Namespace, tmp_path: pathlib.Path, tls: bool) -> None:
     namespace.add_certificate(tmp_path)

@@ -1,4 +1,4 @@
-"""Releases of earlier charts upgrade in place and roll back, and aliases get groups of their own."""
+"""A release of the previous chart upgrades in place and rolls back, and aliases get groups of their own."""
 
 import base64
 import json
@@ -9,21 +9,20 @@ import subprocess
 import pytest
 import yaml
 
-from control_plane import PREVIOUS_TAG, V0_4_TAG, api
+from control_plane import PREVIOUS_TAG, api
 from guides import blocks, section
-from harness import ROOT, Failure, poll
+from harness import ROOT, poll
 from namespace import Namespace
 from release import CHART, NAME, NODE, Release
-from releases import PREVIOUS_COMMIT, V0_4_COMMIT
+from releases import PREVIOUS_COMMIT
 from witnesses import Witnesses
 
-COMMITS = {PREVIOUS_TAG: PREVIOUS_COMMIT, V0_4_TAG: V0_4_COMMIT}
 PAGE, GUIDES_OPTION = "docs/operating/kubernetes.md", "--reset-then-reuse-values"
 
 
 @pytest.fixture
-def old_chart(tmp_path: pathlib.Path, old_tag: str) -> pathlib.Path:
-    archive = subprocess.check_output(["git", "-C", ROOT, "archive", "--prefix=released/", COMMITS[old_tag], "deploy/helm"])
+def old_chart(tmp_path: pathlib.Path) -> pathlib.Path:
+    archive = subprocess.check_output(["git", "-C", ROOT, "archive", "--prefix=released/", PREVIOUS_COMMIT, "deploy/helm"])
     subprocess.run(["tar", "-x", "-C", tmp_path], input=archive, check=True)
     return tmp_path / "released/deploy/helm"
 
@@ -68,14 +67,12 @@ def operate(release: Release, witnesses: Witnesses) -> None:
     witnesses.judge(pause=5, seamless=True)
 
 
-@pytest.mark.parametrize("old_tag", COMMITS)
 @pytest.mark.parametrize("option, strict", [("--reuse-values", False), (GUIDES_OPTION, False), (GUIDES_OPTION, True)],
                          ids=["reuse-plain", "reset-plain", "reset-strict"])
 def test_upgrade_and_rollback_under_writes(namespace: Namespace, old_chart: pathlib.Path, tmp_path: pathlib.Path, option: str,
-                                           strict: bool, old_tag: str) -> None:
-    """The release has a generated password. With 0.4.0, it also has global values, which that chart ignored."""
-    ignored = {"global": {"storageClass": "other", "imageRegistry": "other.example.com"}} if old_tag == V0_4_TAG else {}
-    release = Release(namespace, {"strictMode": strict, "auth": {"password": ""}, "image": {"tag": old_tag}, **ignored})
+                                           strict: bool) -> None:
+    """The release has a generated password."""
+    release = Release(namespace, {"strictMode": strict, "auth": {"password": ""}, "image": {"tag": PREVIOUS_TAG}})
     release.helm(old_chart, release.values)
     release.password = base64.b64decode(api(f"{namespace.path}/secrets/{NAME}")["data"]["password"]).decode()
     version = yaml.safe_load((CHART / "Chart.yaml").read_text())["appVersion"]
@@ -84,7 +81,7 @@ def test_upgrade_and_rollback_under_writes(namespace: Namespace, old_chart: path
     try:
         witnesses.start_writing(change_settings=False)
         kept = claims(namespace), release.service()
-        for commands, tag in ((upgrade, version), (guide("Roll back"), old_tag)):
+        for commands, tag in ((upgrade, version), (guide("Roll back"), PREVIOUS_TAG)):
             witnesses.settings_changed = False  # The old version takes them from its files again.
             shell(commands)
             wait_for_image(release, tag)
@@ -97,26 +94,6 @@ def test_upgrade_and_rollback_under_writes(namespace: Namespace, old_chart: path
             operate(release, witnesses)
     finally:
         witnesses.stop()
-
-
-@pytest.mark.parametrize("old_tag", [V0_4_TAG])
-def test_an_installed_alias_keeps_its_volumes(namespace: Namespace, old_chart: pathlib.Path, tmp_path: pathlib.Path) -> None:
-    """The chart of 0.4.0 ignored aliases."""
-    release = Release(namespace, {"image": {"tag": V0_4_TAG}})
-    release.helm(parent_of(old_chart, tmp_path / "old", "cache"), {"cache": release.values})
-    release.wait_whole()
-    release.node(release.primary())("SET", "key", "value")
-    kept, new = claims(namespace), parent_of(CHART, tmp_path / "new", "cache")
-    with pytest.raises(Failure, match="cache.nameOverride=holdfast"):
-        release.helm(new, {}, "--reuse-values")
-    release.helm(new, {"cache": {"nameOverride": "holdfast", "image": {"tag": ""}}}, "--reuse-values")
-    release.wait_rolled_out(150)
-    release.wait_whole()
-    assert claims(namespace) == kept and release.node(release.primary())("GET", "key") == "value"
-
-    subprocess.run(["helm", "uninstall", NAME, "--namespace", namespace.name, "--wait"], check=True)
-    with pytest.raises(Failure, match="cache.nameOverride=holdfast"):
-        release.helm(new, {"cache": release.values})
 
 
 def test_new_aliases_need_no_names(namespace: Namespace, tmp_path: pathlib.Path) -> None:

@@ -20,9 +20,6 @@ step(guarantees 20 NEEDS processes timing slow-cases RUN [=[
 step(io-threads 20 NEEDS build-dev RUN [=[
   HOLDFAST_IO_THREADS=3 pytest_by_file dev \
     tests/integration/*/test_{connections,during_a_load,last_writes,memory_limits,proxy_links,strict_replies,tls}.py]=])
-step(proxy-sockets 20 WAITS NEEDS build-dev RUN [=[
-  HOLDFAST_DEFAULT_TRUNKS=0 pytest_by_file dev --tier quick tests/integration/proxy/test_proxy*.py
-  HOLDFAST_DEFAULT_TRUNKS=0 pytest_by_file dev --tier ci -m 'not ci and not timing' tests/integration/proxy/test_proxy_{drain,links,takeover}.py]=])
 step(promtool 10 NEEDS build-dev RUN [=[
   GTEST_FILTER='*Promtool*' ctest --test-dir build/dev -R '_metrics$' --no-tests=error --output-on-failure]=])
 step(package 20 WAITS NEEDS build-dev RUN "pytest dev --no-skips tests/integration/packaging/test_package_smoke.py")

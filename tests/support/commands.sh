@@ -37,11 +37,10 @@ use_previous_release() {
   export HOLDFAST_PREVIOUS_BIN
 }
 
-# Adds the cases that are marked `long`. Some of them need 0.4.0, as a peer that is missing newer features.
+# Adds the cases that are marked `long`.
 use_long_cases() {
   use_previous_release --optimized # tests/bench/costs needs that build anyway.
-  [[ -n ${HOLDFAST_0_4_BIN:-} ]] || HOLDFAST_0_4_BIN=$(tests/support/build_release 517ba414)
-  export HOLDFAST_0_4_BIN HOLDFAST_LONG=1
+  export HOLDFAST_LONG=1
 }
 
 # gtest <build> <labels>: runs the test binaries that have one of these labels, such as 'unit|simulator', in tests/CMakeLists.txt.

@@ -102,8 +102,7 @@ def test_tls_scripts_and_backups_need_only_the_bundled_libraries(root):
         cli() {{ /usr/local/bin/redis-cli {client} "$@"; }}
         until cli set tea green | grep OK; do kill -0 $!; sleep 0.1; done
         cli eval 'return error("raised " .. redis.call("get", "tea"))' 0
-        /usr/local/bin/holdfast-backup . {client}
-        ls 20*.rdb
+        cli --rdb backup.rdb
         cat /proc/$!/maps""".replace(str(root), ""))
     assert "raised green" in text  # A Lua error unwinds the stack with the system's libgcc.
     libraries = re.findall(r"  (/.*)/(lib[^/.]*)[^/\n]*\.so[.\d]*$", text, re.M)

@@ -271,7 +271,7 @@ groups:
           summary: "{{ $labels.instance }} is close to the memory limit of its host or container, and slows or rejects writes"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastmemorypressure"
 
-      # A node has these series only after holdfast-backup has reported to it, and loses them when it restarts. So the rules
+      # A node has these series only after a backup script has reported to it, and loses them when it restarts. So the rules
       # look back for a week, and take the newest report of any node in a joined group. They do so once for the group's name,
       # which includes nodes that are gone, and once for each replication ID. The longer list of labels covers replaced pods.
       - record: holdfast:backup_last_success_timestamp_seconds

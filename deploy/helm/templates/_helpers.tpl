@@ -1,13 +1,9 @@
 {{/* `helm upgrade --reuse-values` leaves out the values that the installed chart did not have, so any newer one can be missing. */}}
 
-{{- define "holdfast.unaliasedName" -}}
-{{- ternary .Release.Name (printf "%s-holdfast" .Release.Name) (contains "holdfast" .Release.Name) -}}
-{{- end }}
-
 {{/* An alias is appended even if the release's name contains it, because two aliases could otherwise get the same name. */}}
 {{- define "holdfast.name" -}}
 {{- $chart := .Values.nameOverride | default .Chart.Name | lower | replace "_" "-" -}}
-{{- $usual := ternary (include "holdfast.unaliasedName" .) (printf "%s-%s" .Release.Name $chart) (eq $chart "holdfast") -}}
+{{- $usual := ternary .Release.Name (printf "%s-%s" .Release.Name $chart) (and (eq $chart "holdfast") (contains "holdfast" .Release.Name)) -}}
 {{- .Values.fullnameOverride | default $usual -}}
 {{- end }}
 

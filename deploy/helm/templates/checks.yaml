@@ -7,17 +7,6 @@
 {{- fail (printf "The name %s must start with a letter, and have no dot and at most 52 characters. Choose another release name, or set fullnameOverride." $name) }}
 {{- end }}
 
-{{- /* The chart of 0.4.0 ignored aliases. Under its new name, such a release would start again on empty volumes. */}}
-{{- $former := include "holdfast.unaliasedName" . }}
-{{- if not (or (eq $name $former) .Values.nameOverride .Values.fullnameOverride (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) }}
-{{- $remedy := printf "Set %s.nameOverride=holdfast to keep that name and its data, or %s.nameOverride=%s for a group named %s." .Chart.Name .Chart.Name .Chart.Name $name }}
-{{- if or (lookup "apps/v1" "StatefulSet" .Release.Namespace $former) (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $former)) }}
-{{- fail (printf "The alias %s would start an empty group in place of the installed %s. %s" .Chart.Name $former $remedy) }}
-{{- else if not (include "holdfast.seesCluster" .) }}
-{{- fail (printf "Without access to the cluster, the chart cannot check whether an earlier version installed the alias %s as %s. %s" .Chart.Name $former $remedy) }}
-{{- end }}
-{{- end }}
-
 {{- if eq $replicas 2 }}
 {{- fail "Two members have no majority once either fails. Set replicas to 3 or more, or to 1 for development." }}
 {{- else if and (eq $replicas 1) .Values.strictMode }}
@@ -102,10 +91,8 @@
 {{- end }}
 
 {{- with .Values.backup }}
-{{- if and (or .schedule .reader) (not .existingClaim) }}
-{{- fail "Backups need a volume. Create a PersistentVolumeClaim, and name it in backup.existingClaim." }}
-{{- else if and .schedule (gt (len $name) 45) }}
-{{- fail (printf "backup.schedule needs a name of at most 45 characters, because Kubernetes would refuse the CronJob %s-backup." $name) }}
+{{- if or .schedule .reader }}
+{{- fail "This chart has no CronJob for backup.schedule, so those backups would stop. Set backup.to for a continuous backup, and remove backup.schedule and backup.reader. The existing files stay on their volume." }}
 {{- end }}
 {{- $onVolume := include "holdfast.archive.onVolume" $ }}
 {{- if and .to (not $onVolume) (not (regexMatch "^[^/]*:" .to)) }}
@@ -157,6 +144,9 @@
 {{- range $key := list "node" "sentinel" "proxy" }}
 {{- with regexFind (printf "(?im)^[ \\t]*(%s)[ \\t]" $owned) ((get $.Values $key).config | default "") }}
 {{- fail (printf "%s.config must not set %s, because the chart manages that. Remove the line, and see values.yaml for the chart's own values." $key (trim .)) }}
+{{- end }}
+{{- with regexFind "(?im)^[ \\t]*(proxy-trunks|site-merge-version)[ \\t]" ((get $.Values $key).config | default "") }}
+{{- fail (printf "%s.config sets %s, which Holdfast no longer has. Delete the line." $key (trim .)) }}
 {{- end }}
 {{- range (get $.Values $key).extraEnv }}
 {{- $option := trimPrefix "HOLDFAST_" .name | lower | replace "_" "-" }}

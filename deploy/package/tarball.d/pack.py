@@ -33,9 +33,6 @@ def add_programs(binaries: Path, tree: Path) -> set[Path]:
     originals |= add_program(REDIS_CLI, tree, unused=("libsystemd.so.0", "libatomic.so.1"))
     for name in ("holdfast", "holdfast-proxy"):
         (tree / "bin" / name).symlink_to("holdfast-sentinel")
-    # The backup script must find redis-cli and holdfast-node even if bin/ is not on the PATH.
-    backup = Path(shutil.copy(ROOT / "deploy/backup/holdfast-backup", tree / "bin"))
-    backup.write_text(backup.read_text().replace("\nset -eu\n", '\nset -eu\nPATH=$(dirname "$(realpath "$0")"):$PATH\n'))
     return originals
 
 

@@ -9,7 +9,6 @@
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"
 #include "node/formats/rdb/dump_payload.h"
-#include "node/replication/stream_content.h"
 
 namespace holdfast::node {
 namespace {
@@ -140,9 +139,6 @@ void restore(Call& call) {
   if (at_site(call) && !can_be_merged(*value)) {
     return call.reply.error(unsupported_at_site(
         "Restoring this value", "sites cannot merge streams, Bloom filters or the expiries of hash fields"));
-  }
-  if (call.origin == Origin::client && is_module_write(call.args)) {
-    if (const auto refused = call.node.replication().module_write_refusal()) return call.reply.error(*refused);
   }
   Restored restored{.payload = std::nullopt, .expiring = expiring_hash(*value)};
   const size_t rewritten_bytes = 3 * call.args[3].size();  // The AOF and the replication stream copy a new payload.

@@ -368,7 +368,7 @@ void ClusterDriver::finish(Actions& actions) {
 void ClusterDriver::replicate(const cluster::SlotStates& states) {
   using To = cluster::SetSlot::To;
   ReplicationLog& stream = env_.replication.stream();
-  // Redis and older versions treat CLUSTER SETSLOT from their primary as an error, and may be configured to stop then.
+  // Redis treats CLUSTER SETSLOT from its primary as an error, and may be configured to stop then.
   if (const OpenSlotReaders readers = env_.replication.sender().open_slot_readers(); readers.all && readers.setslot) {
     for (const cluster::SetSlot& state : states.slots) {
       const std::string slot = std::to_string(state.slot);

@@ -1,7 +1,7 @@
 // Lets a node keep its identity when its port changes.
 //
 // A state file belongs to the data files that it describes. It is named after the port only because several nodes may
-// share a directory, and because version 0.4.0 looks for it under that name after a rollback.
+// share a directory.
 #pragma once
 
 #include <memory>

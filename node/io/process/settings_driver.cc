@@ -16,9 +16,6 @@ namespace holdfast::node {
 
 namespace {
 
-// In the record of notify-keyspace-events that Holdfast 0.5.0 uses, this begins a value that adds to the replica's.
-constexpr char kAddsClasses = '+';
-
 settings::Subject user_subject(std::string_view name) { return {settings::Kind::user, std::string(name)}; }
 
 Result<> too_low(std::string_view minimum) {
@@ -336,21 +333,15 @@ void SettingsDriver::users_reloaded(Call& call, const Subjects& changed) {
 // --- Records.
 
 void SettingsDriver::send(const settings::Changes& changes) {
-  const auto push = [this](StreamRecord::Kind kind, std::string_view body, Effects::Reach reach) {
-    const std::string record = StreamRecord::begin(kind).append(body);
-    const std::string_view ping[] = {"PING", record};
-    node_.effects().push({Effect::kNoDb, ping}, reach);
-  };
-  push(StreamRecord::Kind::setting_changes, settings::encode(changes), Effects::Reach::all);
+  const std::string record = StreamRecord::begin(StreamRecord::Kind::setting_changes) + settings::encode(changes);
+  const std::string_view ping[] = {"PING", record};
+  node_.effects().push({Effect::kNoDb, ping}, Effects::Reach::all);
   node_.keys().add_dirty(1);
-  const auto events = std::ranges::find(changes, settings::kKeyspaceEvents, &settings::Change::subject);
-  if (events != changes.end() && events->entry)
-    push(StreamRecord::Kind::event_classes, events->entry->value->front(), Effects::Reach::replicas);
   if (!machine_.enabled()) return;
   for (const ReplicaRow& replica : node_.role_control().report().replicas) {
     if (replica.reads_settings) continue;
     log::warning(
-        "The replica {}:{} ignores this change of users or options, because it runs Redis, Valkey or an older Holdfast. "
+        "The replica {}:{} ignores this change of users or options, because it runs Redis or Valkey. "
         "If it is promoted, it serves with its own.",
         replica.ip, replica.port);
   }
@@ -379,8 +370,6 @@ bool SettingsDriver::apply_record(Call& call) {
       taken = take_record(call, record->body, record->kind == StreamRecord::Kind::settings_table);
   } else if (record->kind != StreamRecord::Kind::event_classes) {
     return false;
-  } else if (call.origin == Origin::primary) {
-    take_event_classes(record->body);
   }
   call.monitored = true;  // The record may contain password hashes.
   taken ? call.reply.ok() : call.reply.error("ERR Bad data format: " + taken.error().text);
@@ -404,23 +393,6 @@ Result<> SettingsDriver::take_record(Call& call, std::string_view body, bool who
   return {};
 }
 
-// Holdfast 0.5.0 sends no entries, so its replica makes one, which it passes on once it is promoted. Later versions send
-// the entry first.
-void SettingsDriver::take_event_classes(std::string_view body) {
-  const settings::Subject& subject = settings::kKeyspaceEvents;
-  const std::string value =
-      body.starts_with(kAddsClasses) ? running(subject)->front().append(body.substr(1)) : std::string(body);
-  reread_files();
-  const settings::Value before = running(subject);
-  const std::string_view pair[] = {subject.name, value};
-  if (const Result<> set = parts_.config.set(pair, false); !set) {
-    return log::warning("This replica keeps its own {}, because it cannot use the primary's: {}", subject.name,
-                        set.error().text);
-  }
-  if (running(subject) != before || !machine_.overrides(subject))
-    machine_.record({&subject, 1}, access::kDefaultUser, node_.clock().wall_now());
-}
-
 // The replica may have run a version that ignores the changes. Without replicate-settings, the stream stays as it is.
 void SettingsDriver::replica_synced() {
   table_due_ = machine_.enabled() || !machine_.table().empty();
@@ -440,10 +412,6 @@ void SettingsDriver::send_table() {
   const settings::Table& table = machine_.table();
   table_due_ =
       !parts_.stream.feed_ping(StreamRecord::begin(StreamRecord::Kind::settings_table) + settings::encode(table));
-  if (const auto events = table.find(settings::kKeyspaceEvents); events != table.end()) {
-    parts_.stream.feed_ping(StreamRecord::begin(StreamRecord::Kind::event_classes) + kAddsClasses +
-                            events->second.value->front());
-  }
 }
 
 // A restore, or a load that has failed, must not bring back a revoked user.

@@ -68,7 +68,6 @@ class SettingsDriver final : public SettingsControl, private settings::SettingsH
   Subjects unrecorded_changes() const;
   Result<> apply_user(const std::string& name, const settings::Value& value);
   Result<> take_record(Call& call, std::string_view body, bool whole_table);
-  void take_event_classes(std::string_view body);
   void follow_users();
   void drop_revoked_clients(const access::User& user, const server::Session& me);
   void settle();

@@ -641,7 +641,6 @@ void PrimaryLink::execute(std::string_view raw, std::span<const std::string_view
   } else {
     const auto connection = connection_;
     if (may_be_module_write(argv) && is_module_write(argv)) {
-      env_.disconnect_outdated_replicas();
       env_.stream.note_module_write();
       env_.host.set_replay_dialect(env_.stream.dialect());
     }

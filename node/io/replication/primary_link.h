@@ -49,7 +49,6 @@ class PrimaryLink {
     ReplicationStats& stats;
     UnappliedCommands& unapplied;  // forgotten with the old data set
     std::function<void(std::string_view reason)> disconnect_replicas;
-    std::function<void()> disconnect_outdated_replicas;
     std::function<void()> identity_changed;
     std::function<bool()> wants_takeover;  // whether to send PSYNC ... FAILOVER, which promotes the peer
     std::function<void(const link_action::Takeover&)> takeover;
@@ -97,7 +96,6 @@ class PrimaryLink {
   LinkState state() const { return machine_.state(); }
   bool loading() const { return loading_; }
   const PrimaryLinkMachine& machine() const { return machine_; }
-  std::optional<Endpoint> take_outdated_source() { return machine_.take_outdated_source(); }
   // Returns how many bytes of a full sync have come; nothing if none is being received.
   std::optional<Progress> received() const;
   int64_t read_offset() const;  // bytes received of the stream, executed or not

@@ -92,8 +92,6 @@ ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const 
       AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
       replica.plain_port = static_cast<uint16_t>(*port);
       replica.holdfast = true;
-      // Its address and capabilities precede this option.
-      expected_outdated_.observe(replica, env_.host.required_features(), env_.clock.now());
     } else if (iequals(option, "ip-address")) {
       if (value.size() > kLongestAddress) {
         return error(
@@ -106,7 +104,6 @@ ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const 
       if (iequals(value, "eof")) replica.eof = true;
       if (iequals(value, "psync2")) replica.psync2 = true;
       if (iequals(value, kOpenSlotsWord)) replica.open_slots = true;
-      if (iequals(value, kProxyReadsWord)) replica.proxy_reads = true;
       if (iequals(value, kModuleTypesWord)) replica.module_types = true;
       if (iequals(value, kSettingsWord)) replica.reads_settings = true;
       // A replica that the node already counts on cannot withdraw.
@@ -207,20 +204,13 @@ ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std
     return error("NOMASTERLINK Can't SYNC while not connected with my master");
   }
   if (auto refused = voters_.psync_refusal(session.id, env_.commits.promised())) return error(std::move(*refused));
-  if (auto refused = known ? module_guard::sync_refusal(*known, env_.host.required_features()) : std::nullopt) {
-    if (env_.clock.now() >= next_refusal_warning_) {
-      next_refusal_warning_ = env_.clock.now() + kRefusalWarningPeriod;
-      log::warning("Refusing to synchronize replica {}: {}", known->name(), *refused);
-    }
-    return error(std::move(*refused));
-  }
+  if (known && known->is_outdated()) return refuse_outdated(*known);
   const bool old_sync = iequals(argv[0], "sync");
   PsyncDecision decision;
   if (!old_sync) {
     const auto offset = parse_int64(argv[2]);
     if (!offset) return not_an_integer();
     decision = decide_psync(env_.stream, argv[1], *offset);
-    if (known) decision = module_guard::checked(std::move(decision), *known, env_.stream);
     if (!decision.resume && argv[1] != "?") ++env_.stats.sync_partial_err;
   }
   AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
@@ -261,13 +251,22 @@ ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std
   if (replica.without_keys) {
     full_sync_.send_without_keys(session.id, replica.with_functions);
   } else {
-    // Holdfast 0.3.0 announces itself as Valkey 9.0.0. Only its own options, if it uses any, tell it apart.
-    const bool is_holdfast = replica.copy || replica.plain_port != 0;
-    full_sync_.add(session.id, replica.eof, replica.valkey && !is_holdfast);
+    full_sync_.add(session.id, replica.eof, replica.valkey);
     if (catches_up) full_sync_.hurry(session.id);
     arm_timer();
   }
   return nothing();
+}
+
+// Such a replica would skip records and commands that it does not know, and acknowledge them anyway.
+ProtocolReply ReplicaSender::refuse_outdated(const AttachedReplica& replica) {
+  constexpr std::string_view kReason =
+      "The replica runs a Holdfast release before 0.6.0. Upgrade it to 0.6.0 or later.";
+  if (env_.clock.now() >= next_refusal_warning_) {
+    next_refusal_warning_ = env_.clock.now() + kRefusalWarningPeriod;
+    log::warning("Refusing to synchronize replica {}. {}", replica.name(), kReason);
+  }
+  return error(fmt::format("ERR {}", kReason));
 }
 
 // Returns the last word of the reply to PSYNC with its separator, or nothing for a replica that does not expect it.
@@ -371,24 +370,9 @@ void ReplicaSender::disconnect_all(std::string_view reason) {
   while (!attachments_.empty()) drop(attachments_.begin()->first, reason);
 }
 
-void ReplicaSender::disconnect_outdated() {
-  for (const uint64_t id : module_guard::outdated_replicas(table_)) {
-    drop(id, "its version of Holdfast cannot apply JSON and Bloom filter commands. Upgrade it");
-  }
-}
-
-std::optional<std::string> ReplicaSender::module_write_refusal() const {
-  if (auto refused = module_guard::write_refusal(table_)) return refused;
-  return expected_outdated_.empty() ? std::nullopt : expected_outdated_.write_refusal(env_.host.required_features());
-}
-
-void ReplicaSender::expect_outdated(const Endpoint& node) {
-  expected_outdated_.add(fmt::format("{}:{}", node.host, node.port), env_.host.required_features(), env_.clock.now());
-}
-
 void ReplicaSender::report_modules() {
   const RequiredFeatures dataset = env_.host.required_features();
-  for (const std::string& warning : module_guard::take_warnings(table_, dataset, env_.stream.has_module_write_from(0)))
+  for (const std::string& warning : module_guard::take_warnings(table_, dataset, env_.stream.has_module_write()))
     log::warning("{}", warning);
   // Until their next INFO, up to 10 s later, the sentinels would still promote a replica without the modules.
   const std::string required = module_guard::required_modules(dataset);
@@ -567,7 +551,6 @@ void ReplicaSender::run_cron() {
     }
   }
   report_modules();
-  expected_outdated_.refresh(table_, env_.host.required_features(), now, env_.config.timeout);
   full_sync_.each_second();
   for (const uint64_t id : table_.silent(now, env_.config.timeout)) drop(id, "it timed out");
   env_.stream.stream().each_second();

@@ -73,11 +73,6 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
 
   // Disconnects all replicas after the history changed or ended. They reconnect, and can usually continue.
   void disconnect_all(std::string_view reason);
-  // Disconnects the replicas that cannot apply JSON and Bloom filter commands. Call it before forwarding one.
-  void disconnect_outdated();
-  std::optional<std::string> module_write_refusal() const;
-  // Reports a former primary without those commands. It and its other replicas may soon attach to this node.
-  void expect_outdated(const Endpoint& node);
   std::string required_modules() const { return module_guard::required_modules(env_.host.required_features()); }
 
   size_t acked(int64_t offset) const override { return table_.acked(offset); }
@@ -91,7 +86,6 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
 
   size_t attached() const { return table_.attached(); }
   size_t observers() const { return table_.observers(); }
-  bool any_needs_replies() const { return table_.any_needs_replies(); }
   OpenSlotReaders open_slot_readers() const { return table_.open_slot_readers(); }
   uint64_t open_slot_arrivals() const { return open_slot_arrivals_; }  // how often such a reader has come online
   size_t good() const { return good_; }
@@ -99,7 +93,7 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
     return env_.config.min_replicas_to_write <= 0 || env_.config.min_replicas_max_lag.count() == 0 ||
            good_ >= static_cast<size_t>(env_.config.min_replicas_to_write);
   }
-  std::vector<ReplicaRow> rows() const { return table_.rows(env_.clock.now(), env_.stream.has_module_write_from(0)); }
+  std::vector<ReplicaRow> rows() const { return table_.rows(env_.clock.now(), env_.stream.has_module_write()); }
   std::vector<uint64_t> connections() const;  // the client IDs of the replicas that apply the stream
   void ask_for_acks();
   // Strict mode. Returns the copies of the data that are online. Disconnects the replicas that are not, or that have not
@@ -132,6 +126,7 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
   std::unique_ptr<StreamSpill> make_spill(StreamBacklog& backlog, std::string_view what) override;
   void schedule_flush() override;
 
+  ProtocolReply refuse_outdated(const AttachedReplica& replica);
   std::string dialects_for(const AttachedReplica& replica, int64_t position) const;
   void report_modules();
   void feed_getack();
@@ -160,7 +155,6 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
   FullSync full_sync_;                  // declared before attachments_, which hold its payloads
   ReplicaTable table_;
   VoterConnections voters_;
-  module_guard::ExpectedNodes expected_outdated_;
   std::map<uint64_t, Attachment> attachments_;
   std::map<uint64_t, std::pair<server::Session*, CopyGreeting>> greetings_;  // unanswered
   AckWaits waits_;

@@ -53,7 +53,6 @@ bool lacks_writes(const ReplicationHost::LoadTerms& terms, const std::optional<R
 
 // Returns whether all that open this node's dumps open this file, too.
 bool fits_dumps(const RdbLoad& loaded, const Keyspace& keys, RdbDialect dialect) {
-  // Holdfast 0.3.0 sends streams with producer state in a file whose version is too low for them.
   if (keys.required_features().producers)
     return dialect == RdbDialect::redis && loaded.version == rdb::kProducersVersion;
   const int with_expiring_fields = dialect == RdbDialect::valkey ? rdb::kMinValkeyVersion : rdb::kFieldExpiryVersion;

@@ -38,7 +38,6 @@ RoleDriver::RoleDriver(boost::asio::io_context& io, const Clock& clock, RandomSo
              .stats = stats_,
              .unapplied = unapplied_,
              .disconnect_replicas = [this](std::string_view reason) { sender_.disconnect_all(reason); },
-             .disconnect_outdated_replicas = [this] { sender_.disconnect_outdated(); },
              .identity_changed = [this] { role_.identity_changed(); },
              .wants_takeover = [this] { return role_.wants_takeover(); },
              .takeover = [this](const link_action::Takeover& news) { role_.takeover_progressed(news); },
@@ -85,16 +84,9 @@ void RoleDriver::change_id() {
   role_.identity_changed();
 }
 
-// A successor may first catch up from another replica, so leaving a source counts like a promotion.
-void RoleDriver::start_link(const Endpoint& primary) {
-  if (const auto former = link_.take_outdated_source()) sender_.expect_outdated(*former);
-  link_.follow(primary);
-}
+void RoleDriver::start_link(const Endpoint& primary) { link_.follow(primary); }
 
-void RoleDriver::stop_link() {
-  if (const auto former = link_.take_outdated_source()) sender_.expect_outdated(*former);
-  link_.stop();
-}
+void RoleDriver::stop_link() { link_.stop(); }
 
 // --- Replicas and sentinels.
 

@@ -53,7 +53,6 @@ class RoleDriver final : public Replication, private RoleLinks {
   bool kill_primary_link() override { return link_.kill(); }
   void command_not_applied(std::string_view name, std::string_view error) override;
   void request_full_sync(std::string_view reason) override { link_.request_full_sync(reason); }
-  std::optional<std::string> module_write_refusal() const override { return sender_.module_write_refusal(); }
   int64_t offset() const override { return stream_.offset(); }
   std::optional<SavedPosition> saved_position() const override { return role_.saved_position(); }
   void change_id() override;

@@ -37,7 +37,7 @@ constexpr Millis kPromotionLimit{
 bool is_voter(Step& step, const MonitoredPrimary& p, const Node& node) {
   if (!reports_voter_id(node) || is_twin(p, node)) return false;
   const Succession& succession = *p.failover->succession;
-  if (node.info.strict->generation.value_or(0) > succession.generation) return false;  // it would refuse
+  if (node.info.strict->generation > succession.generation) return false;  // it would refuse
   return succession.record ? succession.record->has_voter(node.info.strict->copy)
                            : is_fenced_for_founding(step, p, node);
 }
@@ -263,11 +263,10 @@ void Fencing::drive(Step& step, MonitoredPrimary& p) {
 }
 
 void Fencing::send(Step& step, MonitoredPrimary& p, Node& node, Request::Kind kind) {
-  const StrictTerms terms{
-      .epoch = p.failover->epoch,
-      .sentinel = step.setup.run_id,
-      .recovery = p.failover->succession->former && node.info.strict && node.info.strict->knows_recovery,
-      .scope = scope_for(p, node, p.failover->succession->generation)};
+  const StrictTerms terms{.epoch = p.failover->epoch,
+                          .sentinel = step.setup.run_id,
+                          .recovery = p.failover->succession->former.has_value(),
+                          .scope = {p.group.id, p.failover->succession->generation}};
   connections_.send(step, node.command,
                     Request{.kind = kind,
                             .epoch = p.failover->epoch,

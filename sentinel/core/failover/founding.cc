@@ -45,7 +45,7 @@ bool shows_earlier_record(const MonitoredPrimary& p) {
 uint64_t highest_generation_of_nodes(const MonitoredPrimary& p) {
   uint64_t highest = 0;
   for_each_member(p, [&](const Node& node) {
-    if (reports_voter_id(node)) highest = std::max(highest, node.info.strict->generation.value_or(0));
+    if (reports_voter_id(node)) highest = std::max(highest, node.info.strict->generation);
   });
   return highest;
 }
@@ -73,10 +73,9 @@ std::set<RunId> voters_to_fence(const MonitoredPrimary& p, const LastRecords& la
   return voters;
 }
 
-// An older version remembers no records, and a voter with a later marker has followed a primary whose record is missing.
+// A voter with a later marker has followed a primary whose record is missing.
 bool can_vouch(const Node& node, const LastRecords& last) {
-  return can_be_fenced(node) && node.info.strict->generation &&
-         node.info.strict->position.epoch <= last.published.epoch;
+  return can_be_fenced(node) && node.info.strict->position.epoch <= last.published.epoch;
 }
 
 // Returns how many of the voters that a rebuild must fence are at no node that satisfies `is_there`.
@@ -99,27 +98,14 @@ size_t sentinels_needed(const LastRecords& last) {
 
 // --- The keepers and the generation of a new record.
 
-struct Electors {
-  std::vector<RunId> all, upgraded;  // by keeper ID, sorted
-};
-
-Electors electors_of(const Step& step, const MonitoredPrimary& p) {
-  std::set<RunId> all{p.strict->keeper}, upgraded = all;
+// Returns the sorted keeper IDs of the sentinels that have voted for this one.
+std::vector<RunId> electors_of(const Step& step, const MonitoredPrimary& p) {
+  std::set<RunId> electors{p.strict->keeper};
   for (const auto& [id, view] : p.peers) {
     const bool for_us = view.vote.epoch == p.failover->epoch && view.vote.leader == step.setup.run_id;
-    if (!for_us || !view.kept || !view.keeper || all.size() == GroupRecord::kMaxMembers) continue;
-    all.insert(*view.keeper);
-    if (view.peer->knows_generations) upgraded.insert(*view.keeper);
+    if (for_us && view.kept && view.keeper && electors.size() < GroupRecord::kMaxMembers) electors.insert(*view.keeper);
   }
-  return {{all.begin(), all.end()}, {upgraded.begin(), upgraded.end()}};
-}
-
-bool all_know_generations(const MonitoredPrimary& p) {
-  bool all = std::ranges::all_of(p.peers, [](const auto& entry) {
-    return entry.second.peer->keeps_records != true || entry.second.peer->knows_generations;
-  });
-  for_each_member(p, [&](const Node& node) { all &= !reports_voter_id(node) || node.info.strict->generation; });
-  return all;
+  return {electors.begin(), electors.end()};
 }
 
 uint64_t highest_generation(const MonitoredPrimary& p, std::span<const RecordVote> votes) {
@@ -243,8 +229,8 @@ std::string missing_to_begin(Step& step, const MonitoredPrimary& p) {
     } else if (!view.peer->keeps_records) {
       missing.push_back(fmt::format("the sentinel {} has not replied yet", at));
     } else if (!*view.peer->keeps_records) {
-      missing.push_back(
-          fmt::format("the sentinel {} cannot keep the record: it is a redis-sentinel, or an older version", at));
+      missing.push_back(fmt::format(
+          "the sentinel {} cannot keep the record: it is a redis-sentinel, or Holdfast before 0.6.0. Upgrade it", at));
     }
   }
   if (p.voters() < p.settings.quorum) {
@@ -269,30 +255,26 @@ std::string missing_to_rebuild(const MonitoredPrimary& p) {
   const LastRecords* last = newest_last_records(p);
   if (last == nullptr) return "the record cannot be rebuilt, because no reachable node remembers it";
   if (const size_t absent = unreachable_voters(p, *last); absent > 0) {
-    return fmt::format(
-        "rebuilding the record needs all {} voters, and {} of them are unreachable, replaced or of an older version",
-        voters_to_fence(p, *last).size(), absent);
+    return fmt::format("rebuilding the record needs all {} voters, and {} of them are unreachable or replaced",
+                       voters_to_fence(p, *last).size(), absent);
   }
   const auto peers = std::ranges::count_if(p.peers, [](const auto& entry) {
-    return entry.second.peer->reachable() && !entry.second.s_down && entry.second.peer->knows_generations;
+    return entry.second.peer->reachable() && !entry.second.s_down && entry.second.peer->keeps_records == true;
   });
   const size_t present = 1 + static_cast<size_t>(peers), needed = sentinels_needed(*last);
   if (present >= needed) return {};
-  return fmt::format("rebuilding the record needs {} sentinels of this version, and {} can be reached", needed,
-                     present);
+  return fmt::format("rebuilding the record needs {} sentinels, and {} can be reached", needed, present);
 }
 
 std::optional<Succession> plan_succession(Step& step, const MonitoredPrimary& p, std::span<const RecordVote> votes) {
   const uint64_t epoch = p.failover->epoch.value;
   const GroupRecord* in_force = record_in_force(votes);
   if (in_force != nullptr && is_void(p, in_force->epoch)) in_force = nullptr;
-  Electors electors = electors_of(step, p);
+  std::vector<RunId> electors = electors_of(step, p);
   const uint64_t highest = highest_generation(p, votes);
-  // Older versions cannot read a record with a generation, so none is started while they take part.
-  const uint64_t next = all_know_generations(p) ? epoch : highest;
   if (p.failover->cause == ElectionCause::accepted_loss) {
     return Succession{
-        .basis = Basis::loss, .keepers = in_force != nullptr ? in_force->keepers : electors.all, .generation = next};
+        .basis = Basis::loss, .keepers = in_force != nullptr ? in_force->keepers : electors, .generation = epoch};
   }
   const bool stranded = p.is_strict() && is_stranded(votes) && !begins_strict_mode(p);
   const bool rebuilds = (stranded || needs_rebuild(step, p)) && missing_to_rebuild(p).empty();
@@ -305,15 +287,15 @@ std::optional<Succession> plan_succession(Step& step, const MonitoredPrimary& p,
     return Succession{.record = same, .generation = same.generation};
   }
   if (rebuilds) {
-    if (electors.upgraded.size() < sentinels_needed(*newest_last_records(p))) return std::nullopt;
-    return Succession{.basis = Basis::rebuild, .keepers = std::move(electors.upgraded), .generation = epoch};
+    if (electors.size() < sentinels_needed(*newest_last_records(p))) return std::nullopt;
+    return Succession{.basis = Basis::rebuild, .keepers = std::move(electors), .generation = epoch};
   }
   if (votes.size() < p.voters() || !begins_strict_mode(p)) return std::nullopt;
-  // A group that was never rebuilt stays in generation 0, which older versions can read. A member that is down may
+  // A group that was never rebuilt stays in generation 0. A member that is down may
   // remember a rebuilt record from before the mode was last switched off, and that must not outrank this one.
   const bool never_rebuilt =
       highest == 0 && std::ranges::none_of(p.replicas, [](const auto& entry) { return entry.second->s_down; });
-  return Succession{.basis = Basis::first, .keepers = std::move(electors.all), .generation = never_rebuilt ? 0 : next};
+  return Succession{.basis = Basis::first, .keepers = std::move(electors), .generation = never_rebuilt ? 0 : epoch};
 }
 
 Node* designated_primary(const MonitoredPrimary& p) {

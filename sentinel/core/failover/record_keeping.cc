@@ -18,7 +18,6 @@ namespace holdfast::sentinel {
 
 namespace {
 
-constexpr Seconds kReportAgain{5};
 constexpr Millis kSignOfLife{2500};  // the primary counts a keeper as live for 10 s after its last report
 
 std::string summary(const GroupRecord& record) {
@@ -57,9 +56,6 @@ bool has_ended(const MonitoredPrimary& p) {
   if (!primary.info_current || primary.affiliation.is_stranger()) return false;
   const GroupRecord& record = *p.strict->record;
   if (record.epoch <= primary.info.final_strict_epoch) return true;
-  // An older version reports no final epoch.
-  const bool is_same_process = primary.run_id && primary.run_id == p.strict->process;
-  if (!primary.info.strict && is_same_process && primary.info.role == Role::primary) return true;
   // The primary may have handed over while the mode was off.
   const bool was_switched_off =
       primary.info.final_strict_epoch > 0 || std::ranges::any_of(p.replicas, [&](const auto& entry) {
@@ -153,7 +149,7 @@ bool admits_configuration(Step& step, const NewConfiguration& news) {
   if (!news.from->keeps_records) return false;  // it has not been asked yet, and will repeat its hello
   const bool primary_serves = reports_voter_id(*p.node) && !p.node->s_down && p.node->info.strict->serves();
   const bool is_seen = named != nullptr && named->command.up() && named->info_current;
-  const auto published = is_seen ? record_published_by(p, *named) : std::nullopt;
+  const auto published = is_seen ? record_published_by(*named) : std::nullopt;
   const bool is_outside = is_seen && (!named->info.strict || (published && published->generation < record.generation));
   if (*news.from->keeps_records && !(primary_serves && is_outside)) return true;
   // A new election gives our configuration the higher epoch, so that the other sentinel returns to it.
@@ -193,10 +189,7 @@ void RecordKeeping::on_info(Step& step, MonitoredPrimary& p, Node& node) {
   resume(step, p, *info);
   step.hear_epoch(Epoch{info->promised}, p);
   const bool is_primary = &node == p.node.get();
-  if (is_primary && !info->generation && (!p.is_strict() || p.strict->record->has_voter(info->copy))) {
-    FailoverWriter::strict(p).process = node.run_id;
-  }
-  const std::optional<GroupRecord> published = record_published_by(p, node);
+  const std::optional<GroupRecord> published = record_published_by(node);
   if (!published) {
     // This is how a sentinel without files learns the record while no primary serves.
     const auto& last = info->last_records;
@@ -217,7 +210,7 @@ void RecordKeeping::report(Step& step, MonitoredPrimary& p, Node& node, const Gr
   StrictTerms terms{.epoch = Epoch{published.epoch},
                     .sentinel = keeper_id(step, p),
                     .version = published.version,
-                    .scope = scope_for(p, node, published.generation)};
+                    .scope = {p.group.id, published.generation}};
   if (promised_epoch(p) > terms.epoch) {
     terms.promised = promised_epoch(p);
   } else if (stored_record(p, step.setup.run_id) != published) {
@@ -226,10 +219,7 @@ void RecordKeeping::report(Step& step, MonitoredPrimary& p, Node& node, const Gr
   std::string what = fmt::format("{} {} {} {}", node.command.id, published.epoch, published.version,
                                  terms.promised.value_or(Epoch{}).value);
   RoleChange& change = FailoverWriter::role_change(node);
-  const Nanos passed = step.now - change.record_reported_at;
-  const bool again =
-      terms.scope ? passed >= kSignOfLife : node.info.strict->missing == "keepers" && passed >= kReportAgain;
-  if (what == change.record_reported && !again) return;
+  if (what == change.record_reported && step.now - change.record_reported_at < kSignOfLife) return;
   change.record_reported = std::move(what);
   change.record_reported_at = step.now;
   connections_.send_after_save(step, node.command,
@@ -247,7 +237,7 @@ void RecordKeeping::report_gone_keepers(Step& step, MonitoredPrimary& p, Node& n
                       .sentinel = p.strict->keeper,
                       .version = published.version,
                       .forgotten = keeper,
-                      .scope = scope_for(p, node, published.generation)};
+                      .scope = {p.group.id, published.generation}};
     connections_.send(step, node.command,
                       Request{.kind = Request::Kind::report_record,
                               .renames = p.settings.renames,

@@ -18,7 +18,7 @@ const Node* stand_in_for(const MonitoredPrimary& p, const GroupRecord& record, c
   for_each_member(p, [&](const Node& node) {
     if (!can_be_fenced(node) || is_twin(p, node)) return;
     const StrictInfo& info = *node.info.strict;
-    const bool may_vote = info.votes && info.generation.value_or(0) <= record.generation;
+    const bool may_vote = info.votes && info.generation <= record.generation;
     if (!may_vote || record.has_voter(info.copy) || std::ranges::count(info.former_copies, voter) == 0) return;
     if (best == nullptr || info.position > best->info.strict->position) best = &node;
   });

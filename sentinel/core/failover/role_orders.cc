@@ -47,12 +47,12 @@ RequestId RoleOrders::follow_primary(Step& step, const MonitoredPrimary& p, Node
   std::shared_ptr<const StrictTerms> terms;
   if (p.is_strict() && node.info.strict) {
     // The generation is that of the primary to follow: our record may be of a later one.
-    const auto published = record_published_by(p, *p.node);
+    const auto published = record_published_by(*p.node);
     const uint64_t generation = p.failover->succession ? p.failover->succession->generation
                                 : published            ? published->generation
                                                        : 0;
-    terms = std::make_shared<const StrictTerms>(
-        StrictTerms{.epoch = *p.config_epoch, .scope = scope_for(p, node, generation)});
+    terms =
+        std::make_shared<const StrictTerms>(StrictTerms{.epoch = *p.config_epoch, .scope = {p.group.id, generation}});
   }
   return send(step, p, node, step.names.with_zone(step.shown(p.node->address)), std::move(terms));
 }
@@ -68,11 +68,12 @@ void RoleOrders::catch_up(Step& step, const MonitoredPrimary& p, Node& node, con
 
 RequestId RoleOrders::promote_in_epoch(Step& step, const MonitoredPrimary& p, Node& node,
                                        const DataPosition& position) {
-  StrictTerms terms{.epoch = p.failover->epoch, .sentinel = step.setup.run_id, .position = position};
-  GroupRecord record = *p.failover->succession->record;
-  terms.scope = scope_for(p, node, record.generation);
-  if (!terms.scope) record.generation = 0;  // see record_published_by()
-  terms.record = text_of(record);
+  const GroupRecord& record = *p.failover->succession->record;
+  StrictTerms terms{.epoch = p.failover->epoch,
+                    .sentinel = step.setup.run_id,
+                    .position = position,
+                    .record = text_of(record),
+                    .scope = {p.group.id, record.generation}};
   return send(step, p, node, Endpoint{}, std::make_shared<const StrictTerms>(std::move(terms)));
 }
 

@@ -150,9 +150,6 @@ void repeat_order(Step& step, MonitoredPrimary& p) {
 
 bool is_of_this_mode(const MonitoredPrimary& p, const Ballot& ballot) {
   if (const bool strict = is_protected(p); strict || !ballot.asks_record) return strict == ballot.asks_record;
-  // An older version would put our sentinel ID into the first record, and not our keeper ID.
-  const auto candidate = ballot.candidate ? p.peers.find(*ballot.candidate) : p.peers.end();
-  if (candidate != p.peers.end() && candidate->second.kept && !candidate->second.peer->knows_generations) return false;
   // Who asks may have missed that the mode was switched off.
   return !p.node->info.role || p.node->info.strict;
 }

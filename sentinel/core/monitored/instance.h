@@ -147,8 +147,7 @@ struct Peer {
   std::optional<Instant> announced_at;  // when it has last called itself by this address
   // Whether the process on the present connection keeps records of groups in strict mode; nothing: it has not been asked.
   std::optional<bool> keeps_records;
-  bool knows_generations = false;  // it also reports its keeper ID, which older versions do not
-  Millis ping_period{1000};        // the shortest that its primaries ask for
+  Millis ping_period{1000};  // the shortest that its primaries ask for
   Instant deadline;
 
   // Returns whether it can be told and asked. Its address may have gone to a sentinel of another group, which must not

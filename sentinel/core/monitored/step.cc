@@ -88,7 +88,7 @@ void Step::keep_data(const MonitoredPrimary& primary) {
       known.in_step.push_back({shown(address), *until});
     }
   }
-  // The primary itself has an entry only after a clean shutdown. Older versions ignore it.
+  // The primary itself has an entry only after a clean shutdown.
   if (const auto& stopped = primary.tenure.stopped_at)
     known.in_step.push_back({shown(primary.node->address), *stopped});
   std::erase_if(actions.data, [&](const KnownData& before) { return before.primary == primary.name; });

@@ -41,7 +41,7 @@ std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const N
 
 bool counts_as_voter(const MonitoredPrimary& p, const Node& node, const GroupRecord& record) {
   const std::optional<StrictInfo>& info = node.info.strict;
-  return info && record.has_voter(info->copy) && info->generation.value_or(0) <= record.generation && !is_twin(p, node);
+  return info && record.has_voter(info->copy) && info->generation <= record.generation && !is_twin(p, node);
 }
 
 bool reports_voter_id(const Node& node) {
@@ -76,19 +76,8 @@ bool is_twin(const MonitoredPrimary& p, const Node& node) {
   return p.strict->claims.rival_of(node.address, presence_in(p)).has_value();
 }
 
-std::optional<GroupRecord> record_published_by(const MonitoredPrimary& p, const Node& node) {
-  const std::optional<StrictInfo>& info = node.info.strict;
-  if (!info || node.info.role != Role::primary) return std::nullopt;
-  std::optional<GroupRecord> record = info->record;
-  if (record && !info->generation && p.is_strict() && record->epoch == p.strict->record->epoch) {
-    record->generation = p.strict->record->generation;
-  }
-  return record;
-}
-
-std::optional<StrictScope> scope_for(const MonitoredPrimary& p, const Node& node, uint64_t generation) {
-  if (!node.info.strict || !node.info.strict->generation) return std::nullopt;
-  return StrictScope{.group = p.group.id, .generation = generation};
+std::optional<GroupRecord> record_published_by(const Node& node) {
+  return node.info.strict && node.info.role == Role::primary ? node.info.strict->record : std::nullopt;
 }
 
 size_t reachable_voters(const MonitoredPrimary& p, const GroupRecord& record) {

@@ -30,11 +30,8 @@ VoterClaims::PresenceOf presence_in(const MonitoredPrimary& p);
 // Returns whether the node's voter ID may belong to another node. It then counts for no record.
 bool is_twin(const MonitoredPrimary& p, const Node& node);
 
-// Returns the record that the node publishes as a primary. An older version knows no generations, and has ours.
-std::optional<GroupRecord> record_published_by(const MonitoredPrimary& p, const Node& node);
-
-// Returns the scope for an order to this node, or nothing if its version accepts none.
-std::optional<StrictScope> scope_for(const MonitoredPrimary& p, const Node& node, uint64_t generation);
+// Returns the record that the node publishes as a primary.
+std::optional<GroupRecord> record_published_by(const Node& node);
 
 // A voter does not count if it is a twin, or has entered a later generation.
 bool counts_as_voter(const MonitoredPrimary& p, const Node& node, const GroupRecord& record);

@@ -18,11 +18,9 @@ namespace holdfast::sentinel {
 
 struct StrictGroup {
   std::optional<GroupRecord>
-      record;            // the newest that this sentinel has saved; nothing: the mode is off, or just begins
-  Instant changed_at{};  // the record or the configuration, then: what nodes told before says nothing of it
-  RunId keeper;          // this sentinel's keeper ID (rules/keeper_id.h); zero until it is needed
-  // The last process at the primary's address that was a voter, if it is of an older version.
-  std::optional<RunId> process;
+      record;                     // the newest that this sentinel has saved; nothing: the mode is off, or just begins
+  Instant changed_at{};           // the record or the configuration, then: what nodes told before says nothing of it
+  RunId keeper;                   // this sentinel's keeper ID (rules/keeper_id.h); zero until it is needed
   uint64_t ended_generation = 0;  // of the record with which the mode last ended
   Epoch outbid;                   // of a configuration that was ignored because its primary is outside the record
   VoterClaims claims{};

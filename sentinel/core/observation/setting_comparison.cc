@@ -19,7 +19,7 @@ bool shows_its_settings(const Node& node) {
          !node.affiliation.is_stranger();
 }
 
-// A primary never sends an older Holdfast what it would skip, but it cannot tell which modules Redis or Valkey has.
+// A primary cannot tell which modules Redis or Valkey has.
 void note_skipped_modules(Node& replica, const Node& primary) {
   if (!replica.info_current || !primary.info_current || replica.info.settings.version) return;
   if (const auto missing = missing_modules(replica.info.settings, primary.info.settings))

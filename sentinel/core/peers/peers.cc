@@ -150,7 +150,6 @@ void Peers::excuse(Step& step, Nanos late) {
 void Peers::connected(Step& step, Peer& peer) {
   peer.identified = false;
   peer.keeps_records.reset();
-  peer.knows_generations = false;
   peer.deadline = step.now;
   connections_.send(step, peer.link, Request{.kind = Request::Kind::identify}, 0);
 }

@@ -20,16 +20,11 @@ const GroupRecord* record_to_save(const MonitoredPrimary& p) {
   return fencing && succession && succession->record ? &*succession->record : nullptr;
 }
 
-// An older version reports no keeper ID. It keeps the record under its own ID.
 void note_record(const Step& step, PeerView& view, const Reply& reply) {
-  Peer& peer = *view.peer;
-  peer.keeps_records = true;
-  peer.knows_generations = reply.elements.size() > 4;
-  auto record = parse_group_record(reply.elements[3].text);
-  const std::optional<RunId> keeper = peer.knows_generations ? RunId::parse(reply.elements[4].text) : peer.id;
-  const bool votes = keeper && (record || peer.knows_generations);
-  view.kept = PeerView::Kept{std::move(record), keeper.value_or(RunId())};
-  view.answers_without_keeper = votes ? 0 : std::min(view.answers_without_keeper, INT_MAX - 1) + 1;
+  view.peer->keeps_records = true;
+  const std::optional<RunId> keeper = RunId::parse(reply.elements[4].text);
+  view.kept = PeerView::Kept{parse_group_record(reply.elements[3].text), keeper.value_or(RunId())};
+  view.answers_without_keeper = keeper ? 0 : std::min(view.answers_without_keeper, INT_MAX - 1) + 1;
   if (!keeper) return;
   view.keeper = keeper;
   view.keeper_reported_at = step.now;
@@ -92,7 +87,8 @@ void Poll::answered(Step& step, const Peer& peer, const PendingRequest& request,
   if (found == p->peers.end()) return;
   PeerView& view = found->second;
   const bool strict = p->speaks_strict() || p->failover->succession;
-  if (strict && reply.is_error() && view.peer->keeps_records != false) {  // it does not know RECORD
+  // A redis-sentinel does not know RECORD, and the first releases of Holdfast reply without a keeper ID.
+  if (strict && (reply.is_error() || reply.elements.size() == 4) && view.peer->keeps_records != false) {
     view.peer->keeps_records = false;
     view.ask_wanted = true;
     step.touch(*p);
@@ -113,7 +109,7 @@ void Poll::answered(Step& step, const Peer& peer, const PendingRequest& request,
     step.hear_epoch(epoch, *p);
     view.answered_epoch = std::max(view.answered_epoch, request.epoch);
   }
-  if (reply.elements.size() > 3) {
+  if (reply.elements.size() > 4) {
     note_record(step, view, reply);
   } else {
     view.kept.reset();

@@ -1,4 +1,4 @@
-// Describes every node in the same terms. Redis, Valkey and older Holdfast nodes report no identity, so their short
+// Describes every node in the same terms. Redis and Valkey report no identity, so their short
 // history is derived from the replication IDs in INFO. Pure.
 #pragma once
 

@@ -61,7 +61,7 @@ bool is_known_peer(const AdmissionTerms& terms, const Applicant& applicant) {
   return std::cmp_greater_equal(shared, majority_of(terms.size));
 }
 
-// A group grows before its old members are reconfigured, and version 0.4.0 never needed their lists to be updated. A
+// A group grows before its old members are reconfigured. A
 // former member or a copy does not pass for a new member, because it has an epoch before any member has admitted it.
 bool extends_our_list(const AdmissionTerms& terms, const Applicant& applicant, std::span<const Applicant> admitted) {
   const MemberReport& report = *applicant.report;

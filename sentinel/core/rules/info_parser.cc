@@ -81,7 +81,7 @@ void parse_strict_field(StrictInfo& info, std::string_view key, std::string_view
   } else if (key == "voters") {
     info.voters = parse_uint64(value).value_or(0);
   } else if (key == "generation") {
-    info.generation = parse_uint64(value);
+    info.generation = parse_uint64(value).value_or(0);
   } else if (key == "last_records") {
     info.last_records = parse_last_records(value);
   } else if (key == "former_copies") {
@@ -91,7 +91,6 @@ void parse_strict_field(StrictInfo& info, std::string_view key, std::string_view
   } else if (key == "complete_until") {
     info.complete_until = parse_int64(value).value_or(0);
   } else if (key == "loss_epoch") {
-    info.knows_recovery = true;
     info.loss.epoch = parse_uint64(value).value_or(0);
   } else if (key == "loss_since") {
     info.loss.since = parse_int64(value).value_or(0);

@@ -31,15 +31,14 @@ struct StrictInfo {
   bool votes = false;     // its copy may count
   uint64_t promised = 0;  // the highest epoch it has heard of
   DataPosition position;
-  std::optional<GroupRecord> record;        // of a primary since its promotion: the newest that sentinels should have
-  size_t voters = 0;                        // of the record in force
-  std::optional<uint64_t> generation;       // empty for an older version, which accepts no scope in an order
+  std::optional<GroupRecord> record;  // of a primary since its promotion: the newest that sentinels should have
+  size_t voters = 0;                  // of the record in force
+  uint64_t generation = 0;
   std::optional<LastRecords> last_records;  // of the last epoch in which this voter was the primary
   // The node has the data files of these voters, without what they had not synced at `complete_until` (Unix seconds).
   std::vector<RunId> former_copies;
   int64_t complete_until = 0;
-  bool knows_recovery = false;  // An older version rejects FENCE with RECOVERY.
-  PossibleLoss loss;            // of the last recovery in which it stood in for them
+  PossibleLoss loss;  // of the last recovery in which it stood in for them
 
   // Returns whether it is the primary of its record's epoch.
   bool serves() const {
@@ -50,7 +49,7 @@ struct StrictInfo {
 
 std::string_view name_of(StrictInfo::State state);  // as INFO has it
 
-// What a Holdfast node reports about its membership. Redis, Valkey and older Holdfast nodes report none of it.
+// What a Holdfast node reports about its membership. Redis and Valkey report none of it.
 struct MemberInfo {
   enum class State : uint8_t { loading, unconfirmed, primary, handing_over, fenced, replica, holding, unknown };
   struct Write {

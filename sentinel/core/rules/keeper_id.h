@@ -2,7 +2,7 @@
 //
 // A sentinel that has lost its promises must not vote as the keeper that gave them, and `sentinel myid` may come from a
 // template. So a keeper ID is random, and is stored only in the sentinel's own copy of the record. Its first digits are
-// derived from the sentinel's ID, which shows whose it is. Older versions use the sentinel's ID itself.
+// derived from the sentinel's ID, which shows whose it is. A record from 0.3.0 has the sentinel's ID itself.
 #pragma once
 
 #include <optional>

@@ -35,7 +35,7 @@ struct MemberReport {
   // The members that the sentinel reaches at present.
   std::vector<KnownSentinel> sentinels;
   std::vector<Endpoint> nodes;
-  std::optional<Listing> listing;  // empty for version 0.4.0, and for a sentinel that has no group-name yet
+  std::optional<Listing> listing;  // empty for a sentinel that has no group-name yet
 
   const RunId& process() const { return listing ? listing->process : sentinel; }
   bool operator==(const MemberReport&) const = default;

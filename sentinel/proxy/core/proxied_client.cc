@@ -176,7 +176,7 @@ void ProxiedClient::take_answer(std::string_view line) {
   } else if (!read_only_ && starts_with_any(line, {"-ERR unknown command", "-NOPROTO", "-NOAUTH", "-NOPERM"})) {
     begin_relay();
   } else if (certified_ && starts_with_any(line, {"-DENIED", "-ERR wrong number", "-ERR syntax"})) {
-    // The node does not trust this proxy, or runs 0.5.0. Retrying would make it look down to the other clients too.
+    // The node does not trust this proxy. Retrying would make it look down to the other clients too.
     claim_ ? end(Disconnect::state) : refuse(line);
   } else if (claim_ || (read_only_ && !line.starts_with("-DENIED")) ||
              starts_with_any(line, {"-TRYAGAIN", "-LOADING", "-BUSY"})) {

@@ -111,7 +111,8 @@ void Lifecycle::wait_until_prepared() {
   Abilities abilities;
   Fields fields(prepared->body);
   abilities.describe(fields);
-  server_.set_successor(abilities.trunk_version == link::kTrunkVersion);
+  if (abilities.trunk_version != link::kTrunkVersion)
+    return cancel("the new program cannot take over this release's trunks. Restart the proxy to run it");
   timer_.start(Nanos(0), [this] { wait_until_settled(clock_.now() + kTimeToSettle); });
 }
 

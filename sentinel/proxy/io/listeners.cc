@@ -111,10 +111,7 @@ std::vector<int> Listeners::sockets() const {
 }
 
 void Listeners::abandon() {
-  for (net::Listener* listener : all()) {
-    listener->set_removes_file(false);
-    (void)listener->resume(options_.tcp_backlog);  // Version 0.5.0 would never make a paused socket listen again.
-  }
+  for (net::Listener* listener : all()) listener->set_removes_file(false);
   ports_ = {};
 }
 

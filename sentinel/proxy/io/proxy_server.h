@@ -43,7 +43,6 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   // Fails if the old process reaches a sentinel or the primary, and this one does not. It runs the event loop, so call
   // it before listen().
   Result<> check_connectivity(const Offer& offer);
-  void set_successor(bool takes_trunks) { successor_takes_trunks_ = takes_trunks; }
   // A link that cannot be passed must be resumed, which some requests in flight prevent. This pauses the input of such
   // links until resume_input(), and returns whether their replies have arrived.
   bool settle_unpassable_links();
@@ -55,7 +54,6 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
  private:
   void describe(Fields& field);
   using PassedTrunks = std::vector<TrunkPool::Passed>;
-  PassedTrunks passable_trunks() const;
   std::vector<Client*> passable_clients(const PassedTrunks& trunks) const;
   Result<> receive_trunk(Channel& channel, PassedTrunks& trunks);
   Result<> receive_client(Channel& channel, const PassedTrunks& trunks);
@@ -135,7 +133,6 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   net::Timer confirm_timer_, sweep_timer_;
   std::optional<Instant> draining_since_;
   bool told_of_relay_ = false;
-  bool successor_takes_trunks_ = false;
   ProxyFacts facts_;
 };
 

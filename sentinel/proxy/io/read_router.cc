@@ -15,8 +15,7 @@ using State = ProxiedClient::State;
 constexpr size_t kMovesInSweep = 32;  // to rebalance
 constexpr int kProbeKeepaliveSeconds = 15;
 constexpr std::string_view kReadsUnsupported =
-    "-ERR No node of this group can make a connection read-only. The proxy's read port needs a version of Holdfast after "
-    "0.4.0 on the nodes.";
+    "-ERR No node of this group can make a connection read-only. The proxy's read port needs Holdfast on the nodes.";
 
 Upstream::Context for_readers(const Upstream::Context& shared, Upstream::Owner& owner) {
   return {shared.io, shared.clock, shared.options, shared.passwords, shared.encryption, shared.trunks, owner, true};

@@ -54,7 +54,6 @@ void TrunkPool::Key::describe(Fields& field) {
   field("node", node);
   field("source_address", source_address);
   field("for_reads", for_reads);
-  field("slot", slot);
 }
 
 void ProxyServer::describe(Fields& field) {
@@ -141,10 +140,6 @@ bool Client::may_be_passed_without_link() const {
   return has_client() && client_.stream->is_plain() && node_.stream != nullptr && !node_.stream->is_plain();
 }
 
-ProxyServer::PassedTrunks ProxyServer::passable_trunks() const {
-  return successor_takes_trunks_ ? trunks_.passable() : PassedTrunks();
-}
-
 std::vector<int> ProxyServer::listening_sockets() const {
   std::vector<int> sockets = listeners_.sockets();
   std::ranges::copy(http_->listening_sockets(), std::back_inserter(sockets));
@@ -159,7 +154,7 @@ void ProxyServer::add_connectivity(Offer& offer) {
 }
 
 bool ProxyServer::settle_unpassable_links() {
-  const PassedTrunks trunks = passable_trunks();
+  const PassedTrunks trunks = trunks_.passable();
   bool settled = true;
   for (const auto& [id, client] : clients_) {
     if (!client->may_be_passed_without_link() || place_of(*client, trunks).trunk != 0) continue;
@@ -184,7 +179,7 @@ std::vector<Client*> ProxyServer::passable_clients(const PassedTrunks& trunks) c
 }
 
 Result<size_t> ProxyServer::send_state(Channel& channel) {
-  const PassedTrunks trunks = passable_trunks();
+  const PassedTrunks trunks = trunks_.passable();
   const std::vector<Client*> passed = passable_clients(trunks);
   size_t count = passed.size(), trunk_count = trunks.size();
   facts_.rejected_connections = listeners_.rejected_connections();
@@ -215,7 +210,7 @@ size_t ProxyServer::retire() {
   now_ = clock_.now();
   listeners_.abandon();
   http_->stop();
-  const PassedTrunks trunks = passable_trunks();
+  const PassedTrunks trunks = trunks_.passable();
   const std::vector<Client*> passed = passable_clients(trunks);
   for (const auto& [key, trunk] : trunks) trunk->close();  // first, so that closing its channels sends nothing either
   for (Client* client : passed) client->scheduled = false;

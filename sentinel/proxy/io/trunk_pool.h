@@ -30,7 +30,6 @@ class TrunkPool {
     bool encrypted = false;
     bool for_reads = false;
     bool stays = false;  // The trunk cannot be passed to a new process, because it or its clients use TLS.
-    uint64_t slot = 0;
 
     auto operator<=>(const Key&) const = default;
     void describe(Fields& field);  // see server_takeover.cc

@@ -79,14 +79,13 @@ void Upstream::connect(Client& client) {
   const Instant began = context_.clock.now();
   const ProxyOptions& options = context_.options;
   // The proxy's own link has a socket, so that it can show that the node is reachable while a trunk is stalled.
-  if (options.trunks == 0 || !client.is_real()) return connect_socket(client, began);
+  if (!client.is_real()) return connect_socket(client, began);
   const bool encrypted = context_.encryption != nullptr;
   const TrunkPool::Key key{.node = *address_,
                            .source_address = options.bind_source_addr,
                            .encrypted = encrypted,
                            .for_reads = context_.for_reads,
-                           .stays = encrypted || client.is_encrypted(),
-                           .slot = client.id % options.trunks};
+                           .stays = encrypted || client.is_encrypted()};
   client.channel_request = context_.trunks.request(key, connector_options(), [this, &client, began](auto channel) {
     client.channel_request.reset();
     channel && *channel == nullptr ? connect_socket(client, began) : connect_ended(client, std::move(channel), began);

@@ -4,7 +4,7 @@
 // lengths of its kind and its body (words), the kind, and the body (fields.h). Sockets are attached with SCM_RIGHTS.
 //
 //   offer     old  an Offer, with all listeners, and then the lifeline if there is an anchor
-//   prepared  new  its Abilities; version 0.5.0 sends none, and gets its clients without their links
+//   prepared  new  its Abilities
 //   state     old  what all clients share, and the numbers of trunks and clients
 //   trunk     old  one for each trunk, with its socket
 //   client    old  one for each client, with its socket, and then its link's unless that is a channel or must be resumed

@@ -15,7 +15,7 @@ namespace holdfast::sentinel::proxy {
 
 class Launcher {
  public:
-  // The new process gets this as its last argument. Version 0.4.0 rejects it, and so does not start beside the proxy.
+  // The new process gets this as its last argument.
   static constexpr std::string_view kFlag = "--take-over";
   static constexpr int kChannel = 3;  // the descriptor of its Channel
 

@@ -35,7 +35,7 @@ struct Offer {
 };
 
 struct Abilities {
-  std::string trunk_version;  // empty if the new process cannot take trunks over
+  std::string trunk_version;  // empty before 0.6.0
 
   void describe(Fields& field) { field("trunk_version", trunk_version); }
 };

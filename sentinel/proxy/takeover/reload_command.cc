@@ -58,7 +58,7 @@ Result<std::string> request_reload(pid_t proxy) {
     if (status == ReloadStatus::failed) return fail("{}", reply.rest());
     deadline = clock.now() + kWaitForOutcome;
   }
-  return fail("Process {} did not respond. Check its log. A proxy of version 0.4.0 must be restarted instead.", proxy);
+  return fail("Process {} did not respond. Check its log.", proxy);
 }
 
 void report_reload(Request request, ReloadStatus status, std::string_view text) {

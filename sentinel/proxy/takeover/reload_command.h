@@ -1,7 +1,7 @@
 // Both ends of `holdfast-sentinel --proxy --reload PID`, which requests a reload and waits for its outcome.
 //
-// The command queues a SIGHUP with a random token, so it needs the same permission as `kill`, and does no harm to a node
-// or to a proxy of version 0.4.0. The proxy replies to an abstract unix socket that is named after half of the token.
+// The command queues a SIGHUP with a random token, so it needs the same permission as `kill`, and does no harm to a node.
+// The proxy replies to an abstract unix socket that is named after half of the token.
 #pragma once
 
 #include <sys/types.h>

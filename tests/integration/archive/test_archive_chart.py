@@ -8,7 +8,7 @@ import pytest
 
 from certificates import Certificates
 from harness import BIN
-from helm_chart import BACKUP, EVERYTHING, LEAST, RECOMMENDED, helm, pod_templates, render
+from helm_chart import EVERYTHING, LEAST, RECOMMENDED, helm, pod_templates, render
 
 pytestmark = pytest.mark.ours
 NAME = "shop-holdfast-archive"
@@ -85,7 +85,7 @@ def test_only_the_archiver_has_the_cloud_identity_and_the_secret() -> None:
 
 
 def test_a_change_of_the_backup_restarts_only_the_archiver() -> None:
-    before, after = render({"backup": REMOTE}), render({"backup": REMOTE | BACKUP["backup"] | {"keepDays": 30}})
+    before, after = render({"backup": REMOTE}), render({"backup": REMOTE | {"keepDays": 30}})
     assert pod_templates(render({})) == pod_templates(before) == pod_templates(after) and archiver(before) != archiver(after)
 
 

@@ -247,7 +247,6 @@ def test_init_sets_up_tls_and_asks_before_it_takes_over_a_node() -> None:
         assert recommended.app_client(first, 7379).get("tea") == b"green"
         assert "PONG" not in first.run(f"redis-cli -a '{PASSWORD}' ping", check=False)
         assert "db2 is" in first.run("holdfast switchover db2")
-        first.run("systemctl start holdfast-backup@6379; ls /var/backups/holdfast/6379/*.rdb")
         first.run("holdfast init archive /srv/archive db1 db2 db3")
         poll(lambda: '"first"' in first.run("holdfast backup list --json", check=False), 60, "the archiver has a snapshot", 0.3)
 

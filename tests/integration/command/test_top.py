@@ -21,7 +21,6 @@ from certificates import Certificates
 from harness import BIN, SLOW, Group, Server, Workspace, free_port, poll
 from newer_servers import newer_server
 from proxies import PlainClient, start_proxy
-from releases import PREVIOUS, needs_previous
 
 pytestmark = pytest.mark.ours
 
@@ -88,14 +87,13 @@ def row(report: dict, kind: str, name: str) -> dict | None:
 
 
 @pytest.mark.quick
-@pytest.mark.parametrize("trunks", [1, 0])
-def test_top_names_the_hot_key_and_its_client_behind_the_proxy(space: Workspace, watch: Callable[..., Watch], trunks: int) -> None:
+def test_top_names_the_hot_key_and_its_client_behind_the_proxy(space: Workspace, watch: Callable[..., Watch]) -> None:
     group = Group(space, replicas=1, sentinels=1)
-    proxy = start_proxy(space, group, f"proxy-trunks {trunks}\n")
+    proxy = start_proxy(space, group)
     operators = [watch(name, "--host", at(group.sentinels[0]), "--sort", "bytes") for name in ("first", "second")]
     with PlainClient(proxy.port) as culprit, PlainClient(proxy.port) as other:
         assert culprit("CLIENT SETNAME checkout") == culprit("SET", "cart:7", "x" * 5000) == "OK"
-        assert ("fd=-1" in culprit("CLIENT INFO")) == bool(trunks)
+        assert "fd=-1" in culprit("CLIENT INFO")
 
         def load() -> None:
             other("MGET", *(f"cold:{os.urandom(4).hex()}" for _ in range(200)))
@@ -220,12 +218,6 @@ def test_top_uses_tls(space: Workspace, tmp_path: pathlib.Path) -> None:
     authority, certificate, key = space.certificates.client_files()
     done = top("--node", at(space.node("node", CONF)), "--duration", 1, "--tls-ca", authority, "--tls-cert", certificate, "--tls-key", key)
     assert done.returncode == 0 and "holdfast-top" in done.stdout, done
-
-
-@needs_previous
-def test_top_explains_that_a_node_is_too_old(space: Workspace) -> None:
-    done = top("--node", at(space.node("old", CONF, argv0=PREVIOUS / "holdfast-node")))
-    assert done.returncode == 1 and "does not have HOTKEYS LIVE" in done.stderr
 
 
 def cpu_seconds(server: Server) -> float:

@@ -12,7 +12,6 @@ import pytest
 import cluster
 from harness import REDIS, Group, Server, Workspace, poll, time_limit
 from proxies import PlainClient, start_proxy
-from releases import V0_4, with_0_4
 from sick_disk import SYNCS, SickDisks
 from tiers import long
 
@@ -225,10 +224,9 @@ def test_a_primary_that_may_not_hand_over_is_replaced(space: Workspace, disks: S
     check_rejoins(disks, old, group.wait_new_primary(old))
 
 
-@pytest.mark.parametrize("sentinels", ["redis", long("off"), with_0_4("0.4.0"), with_0_4("0.4.0-strict")])
+@pytest.mark.parametrize("sentinels", ["redis", long("off")])
 def test_sentinels_replace_the_primary_without_sick_timeout(space: Workspace, disks: SickDisks, sentinels: str) -> None:
-    kind = {"redis": REDIS, "off": space.kind}.get(sentinels, f"{V0_4}/holdfast-sentinel")
-    group = Group(space, node_conf=ALWAYS, kind=kind, node_kind=space.kind, strict=sentinels.endswith("strict"),
+    group = Group(space, node_conf=ALWAYS, kind=REDIS if sentinels == "redis" else space.kind, node_kind=space.kind,
                   extra="sentinel sick-timeout myprimary 0\n" if sentinels == "off" else "", down_after_ms=1000)
     with PlainClient(group.primary.port) as client:
         assert client("SET acknowledged 1") == "OK"

@@ -18,7 +18,6 @@ from prometheus_server import RULES, Prometheus, rules_in_a_hurry
 from proxies import PlainClient, start_proxy
 from settling import settled
 from sites import Sites
-from test_backup import back_up
 from watching import NODE, wait_seen, watch
 
 pytestmark = [pytest.mark.ours, pytest.mark.undivided]
@@ -236,18 +235,16 @@ def test_a_node_that_is_close_to_the_limit_of_its_container(watched: Watched) ->
 
 def test_backups_that_fail_or_stop(watched: Watched) -> None:
     with Workspace() as space:
-        node, directory = space.node("node", 'save ""\nrepl-diskless-sync-delay 0\n', http=True), space.subfolder("backups")
+        node = space.node("node", 'save ""\n', http=True)
         prometheus = Prometheus(space, [watched.target(node)], rules_in_a_hurry().replace("26 * 3600", "2"))
 
         def expect(*alerts: str) -> None:
             poll(lambda: {name for name in prometheus.firing() if "Backup" in name or "Archive" in name} == set(alerts), 40, f"only {alerts} fire", 0.2)
             watched.seen.update(alerts)
 
-        node.cli("ACL", "SETUSER", "default", "-sync")
-        assert back_up(node, directory).returncode != 0
+        node.cli("REPLCONF", "BACKUP", "FAILED")
         expect("HoldfastBackupFailed")
-        node.cli("ACL", "SETUSER", "default", "+sync")
-        assert back_up(node, directory).returncode == 0
+        node.cli("REPLCONF", "BACKUP", "OK")
         expect("HoldfastBackupOverdue")
         node.cli("REPLCONF", "BACKUP", "ARCHIVED", "1000")
         expect("HoldfastBackupOverdue", "HoldfastArchiveStale")
@@ -410,7 +407,7 @@ def expressions(panels, annotations=()):
 
 def test_every_panel_of_the_dashboard_has_data(watched):
     watched.config(watched.replicas()[0], "appendonly", "yes")
-    assert back_up(watched.primary(), watched.space.subfolder("backups"), REDISCLI_AUTH=SECRET).returncode == 0
+    watched.primary().cli("REPLCONF", "BACKUP", "OK")
     watched.primary().cli("REPLCONF", "BACKUP", "ARCHIVED", str(int(time.time() * 1000)))
     asked = set(expressions(BOARD["panels"], BOARD["annotations"]["list"]))
     assert len(asked) > 30 and not [each for each in asked if "$" in each]

@@ -128,19 +128,18 @@ def start_group(space: Workspace, conf: str, replicas: int = 0) -> Group:
     return Group(space, replicas=replicas, sentinels=1, node_conf=f"{NODES}requirepass secret\n{conf}")
 
 
-@pytest.mark.parametrize("field, trunks", [("CN", 1), ("URI", 0)])
-def test_logins_through_the_proxy_are_those_at_a_node(space: Workspace, connect: Connect, field: str, trunks: int) -> None:
+@pytest.mark.parametrize("field", ["CN", "URI"])
+def test_logins_through_the_proxy_are_those_at_a_node(space: Workspace, connect: Connect, field: str) -> None:
     group = start_group(space, "tls-proxy-names other server\n")
-    proxy = start_proxy(space, group, f"tls-auth-clients-user {field}\nproxy-trunks {trunks}\n", password="secret")
+    proxy = start_proxy(space, group, f"tls-auth-clients-user {field}\n", password="secret")
     node = space.node("direct", f'save ""\nrequirepass secret\ntls-auth-clients-user {field}\n{USERS}', password="secret")
     assert observe_logins(connect, proxy.port, group.primary) == observe_logins(connect, node.port, node)
 
 
-@pytest.mark.parametrize("trunks", [0, 1])
 @pytest.mark.quick
-def test_only_a_listed_proxy_can_state_a_user(space: Workspace, connect: Connect, trunks: int) -> None:
+def test_only_a_listed_proxy_can_state_a_user(space: Workspace, connect: Connect) -> None:
     group, port = start_group(space, "tls-proxy-names other\n"), free_port()
-    proxy = start_proxy(space, group, f"tls-auth-clients-user CN\nproxy-trunks {trunks}\nport {port}\n", wait=False)
+    proxy = start_proxy(space, group, f"tls-auth-clients-user CN\nport {port}\n", wait=False)
     admin = connect(group.primary.port, "bob")
     with PlainClient(port) as plain:
         assert [plain("ACL WHOAMI"), connect(proxy.port, "nameless")("ACL WHOAMI")] == [NOAUTH, NOAUTH]

@@ -125,10 +125,9 @@ def test_proxy_to_sentinel(space: Workspace) -> None:
     assert "The primary of" not in proxy.log()
 
 
-@pytest.mark.parametrize("trunks", [0, 1])
-def test_proxy_to_node(space: Workspace, files: Certificates, trunks: int) -> None:
+def test_proxy_to_node(space: Workspace, files: Certificates) -> None:
     group = Group(space, replicas=0, sentinels=1, extra=files.conf("address"))
-    proxy = start_proxy(space, group, f"{VERIFY}proxy-trunks {trunks}\n", wait=False)
+    proxy = start_proxy(space, group, VERIFY, wait=False)
     wait_refusal(proxy, group.primary.port, "127.0.0.1")
     assert group.primary.info("clients")["proxy_watchers"] == 0
     present(group.primary, "address")

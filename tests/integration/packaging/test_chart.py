@@ -115,8 +115,10 @@ def test_objects_that_are_restored_into_another_namespace_name_only_its_services
     ({"replicas": 2}, "replicas"),
     ({"replicas": 1, "strictMode": True}, "strictMode"),
     ({"service": {"type": "Public"}}, "service.type"),
-    ({"backup": {"schedule": "@daily"}}, "backup.existingClaim"),
-    ({**BACKUP, "fullnameOverride": "a" * 46}, "backup.schedule"),
+    ({"backup": {"schedule": "@daily", "existingClaim": "backups"}}, "Set backup.to"),
+    ({"backup": {**BACKUP["backup"], "reader": True}}, "remove backup.schedule and backup.reader"),
+    ({"proxy": {"config": "proxy-trunks 0"}}, "proxy.config sets proxy-trunks, which Holdfast no longer has. Delete the line"),
+    ({"node": {"config": "hz 20\nsite-merge-version 1"}}, "node.config sets site-merge-version"),
     ({"tls": {"announceHostnames": True}}, "tls.announceHostnames"),
     ({"tls": {"peerNames": ["shop.example.com"]}}, "tls.peerNames"),
     ({"auth": {"enabled": False, "usersSecret": "users"}}, "auth.usersSecret"),
@@ -202,24 +204,18 @@ def parent(tmp_path: pathlib.Path) -> pathlib.Path:
     return tmp_path
 
 
-@pytest.mark.parametrize("release, cache", [("shop", "cache"), ("shop", "holdfast"), ("cache-and-queue", "cache")])
+@pytest.mark.parametrize("release, cache", [("shop", ""), ("shop", "holdfast"), ("cache-and-queue", "")])
 def test_two_aliases_are_two_groups(parent: pathlib.Path, release: str, cache: str) -> None:
-    values = {"cache": {**PASSWORD, "nameOverride": cache}, "queue": {**PASSWORD, "nameOverride": "queue", "strictMode": True}}
+    values = {"cache": {**PASSWORD, "nameOverride": cache}, "queue": {**PASSWORD, "strictMode": True}}
     objects = render(values, parent, release)
-    for name, strict in ((f"{release}-{cache}", False), (f"{release}-queue", True)):
+    for name, strict in ((f"{release}-{cache or 'cache'}", False), (f"{release}-queue", True)):
         lines = objects["ConfigMap", name]["data"]["node.conf"].splitlines()
         assert f"group-name {name}.default" in lines and ("strict-mode yes" in lines) == strict
         assert objects["Service", name]["spec"]["selector"]["app.kubernetes.io/instance"] == name
 
 
-def test_rendering_does_not_rename_an_alias_that_may_be_installed(parent: pathlib.Path) -> None:
-    done = helm("template", "shop", chart=parent, values={"cache": PASSWORD, "queue": {**PASSWORD, "fullnameOverride": "jobs"}})
-    assert done.returncode != 0 and "cache.nameOverride=holdfast" in done.stderr
-
-
 def all_pods(objects: dict) -> list[dict]:
-    job = objects["CronJob", "shop-holdfast-backup"]["spec"]["jobTemplate"]
-    return [*pod_templates(objects), job["spec"]["template"], objects["Pod", "shop-holdfast-backups"]]
+    return [*pod_templates(objects), objects["Deployment", "shop-holdfast-archive"]["spec"]["template"]]
 
 
 @pytest.mark.parametrize("repository, storage, image", [("team/db", "", "mirror.test/team/db:1"), ("own:5000/db", "own", "own:5000/db:1")])
@@ -366,6 +362,11 @@ def test_all_services_lead_to_a_single_pod() -> None:
     assert [each["spec"]["selector"] for (kind, _), each in objects.items() if kind == "Service"] == [members["selector"]["matchLabels"]] * 5
 
 
+def test_the_unused_defaults_of_the_hourly_backup_are_accepted() -> None:
+    """`helm upgrade --reuse-values` brings them from 0.6.0."""
+    assert render({"backup": {"schedule": "", "timeoutSeconds": 3600, "reader": False}}) == render({})
+
+
 def test_values_that_an_older_release_does_not_have_may_be_missing() -> None:
     newer = ("nameOverride", "commonLabels", "commonAnnotations", "service", "serviceAccount", "extraObjects", "backup", "sites",
              "redisVersion", "replicateSettings")
@@ -382,18 +383,16 @@ def test_the_notes_warn_of_a_volume_that_the_dataset_can_fill(size: str, warns: 
     assert done.returncode == 0 and ("can fill its volume" in done.stdout) == warns, done.stderr
 
 
-def test_the_alerts_and_the_dashboard_are_current():
+def test_the_chart_has_the_alerts_and_the_dashboard():
     objects = render(EVERYTHING)
-    for original in (ROOT / "deploy/prometheus/alerts.yml", ROOT / "deploy/grafana/holdfast.json"):
-        assert (CHART / "files" / original.name).read_bytes() == original.read_bytes(), f"copy {original} to {CHART}/files"
-    assert objects["PrometheusRule", "shop-holdfast"]["spec"] == yaml.safe_load((CHART / "files/alerts.yml").read_text())
+    assert objects["PrometheusRule", "shop-holdfast"]["spec"] == yaml.safe_load((ROOT / "deploy/prometheus/alerts.yml").read_text())
     dashboard = objects["ConfigMap", "shop-holdfast-dashboard"]["data"]["holdfast.json"]
-    assert json.loads(dashboard) == json.loads((CHART / "files/holdfast.json").read_text())
+    assert json.loads(dashboard) == json.loads((ROOT / "deploy/grafana/holdfast.json").read_text())
 
 
 def test_monitoring_and_the_network_policy_cover_every_port():
     objects = render(EVERYTHING)
-    ports = {port["name"]: port["containerPort"] for pod in pod_templates(objects)
+    ports = {port["name"]: port["containerPort"] for pod in all_pods(objects)
              for container in pod["spec"]["containers"] + pod["spec"].get("initContainers", []) for port in container["ports"]}
     scraped = {endpoint["port"] for endpoint in objects["PodMonitor", "shop-holdfast"]["spec"]["podMetricsEndpoints"]}
     assert scraped == {name for name in ports if name.endswith("-http")}

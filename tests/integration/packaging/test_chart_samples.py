@@ -12,7 +12,7 @@ PREFIXES = {"node": "HOLDFAST_", "sentinel": "HOLDFAST_SENTINEL_", "proxy": "HOL
 # The chart must set these directives too, but with its own paths or addresses.
 LOCATIONS = {"state-dir", "requirepass-file", "masterauth-file", "sentinel-pass-file", "http-password-file", "group-members", "proxy-sentinel"}
 DIFFERENCES = {
-    "http-bind": "Every pod has an IPv4 address, and images up to 0.5.0 refuse the sample's optional IPv6 address.",
+    "http-bind": "Every pod has an IPv4 address.",
     "proxy bind": "The proxies serve other pods, not an application on their own host.",
     "node repl-diskless-sync-max-replicas": "With repl-diskless-sync-delay 0, the chart's nodes never wait for a second replica.",
 }

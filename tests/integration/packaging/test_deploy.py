@@ -1,17 +1,14 @@
-"""What deploy/ ships is valid: Prometheus's files, systemd's units, and the script for backups."""
+"""What deploy/ ships is valid: Prometheus's files and systemd's units."""
 
 import gzip
-import os
 import re
 import shutil
-import signal
-import socket
 import subprocess
 
 import pytest
 import yaml
 
-from harness import BIN, ROOT, SLOW
+from harness import BIN, ROOT
 
 DEPLOY = ROOT / "deploy"
 pytestmark = pytest.mark.ours
@@ -74,24 +71,8 @@ def test_each_unit_has_its_manual_page(tmp_path):
     assert r"\fBarchive\-keep\-days 7\fR" in pages["holdfast-archive"]
 
 
-def test_a_backup_that_is_interrupted_leaves_nothing(tmp_path):
-    old = tmp_path / ".new.old"  # a power cut has left this
-    old.touch()
-    os.utime(old, (0, 0))
-    with socket.create_server(("127.0.0.1", 0)) as silent:
-        silent.settimeout(30 * SLOW)
-        backup = subprocess.Popen([DEPLOY / "backup/holdfast-backup", tmp_path, "-p", str(silent.getsockname()[1])],
-                                  start_new_session=True)
-        connection, _ = silent.accept()
-        with connection:
-            assert len(list(tmp_path.iterdir())) == 1
-            os.killpg(backup.pid, signal.SIGTERM)
-            assert backup.wait(30 * SLOW) != 0
-    assert list(tmp_path.iterdir()) == []
-
-
 @pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="no systemd on this machine")
-@pytest.mark.parametrize("name", ["node", "sentinel", "proxy", "archive", "backup"])
+@pytest.mark.parametrize("name", ["node", "sentinel", "proxy", "archive"])
 def test_systemd_accepts_the_units(tmp_path, name):
     text = (DEPLOY / f"systemd/holdfast-{name}@.service").read_text()
     unit = tmp_path / f"holdfast-{name}@1.service"

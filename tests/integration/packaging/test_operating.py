@@ -6,7 +6,6 @@ import re
 import pytest
 
 import recommended
-from certificates import Certificates
 from client_load import PASSWORD
 from guides import blocks, follow, only_block, section
 from harness import poll
@@ -37,18 +36,6 @@ def load_backup(primary: Machine) -> None:
     follow(BACKUPS, [primary], password=PASSWORD, only=[next(block.number for block in blocks(BACKUPS) if "dataset restore" in block.text)])
 
 
-def test_an_hourly_backup_brings_the_data_back():
-    with Machines("db1") as (machine,):
-        start_holdfast([machine], "appendonly yes", password=PASSWORD)
-        (machine.root / "etc/holdfast/backup-6379.env").write_text(f"REDISCLI_AUTH='{PASSWORD}'\n")
-        login = f"export REDISCLI_AUTH='{PASSWORD}'; "
-        machine.run(login + "redis-cli mset cart:1 apples cart:2 pears other 3")
-        follow(BACKUPS, [machine], only=section(BACKUPS, "Hourly RDB files"))
-        machine.run(login + 'redis-cli flushall; cp "$(ls /var/backups/holdfast/6379/*.rdb | tail -n 1)" /srv/backup.rdb')
-        load_backup(machine)
-        assert machine.run(login + "redis-cli mget cart:1 cart:2 other") == "apples\npears\n3\n"
-
-
 def test_replacing_the_primarys_files_restores_the_group():
     with Machines("db1", "db2") as machines:
         start_holdfast(machines, "appendonly yes")
@@ -71,8 +58,6 @@ def test_a_volume_snapshot_restores_the_recommended_group() -> None:
                 sentinel.sentinel_set("mymaster", "down-after-milliseconds", 10000)
         primary = recommended.wait_complete(members)
         login = f"export REDISCLI_AUTH='{PASSWORD}'; "
-        follow(BACKUPS, [primary], only=section(BACKUPS, "Hourly RDB files"))  # The service needs no second copy of the password.
-        assert re.search(r"backup_last_success_ms:[1-9]", primary.run(login + "redis-cli info replication"))
         primary.run(login + """
             redis-cli -e set cart apples
             until grep -rq apples /var/lib/holdfast/6379/appendonlydir; do sleep 0.1; done
@@ -98,17 +83,6 @@ def test_the_recommended_sample_becomes_a_cache() -> None:
             poll(lambda: client.set("page", "cached"), 60, "the group accepts a write")
             expected = {"strict-mode": "no", "appendonly": "no", "save": "", "maxmemory-policy": "allkeys-lru"}
             assert {name: client.config_get(name)[name] for name in expected} == expected
-
-
-def test_a_node_with_tls_only_is_backed_up():
-    with Machines("db1") as (machine,):
-        files = Certificates(machine.root / "etc/holdfast")
-        conf = files.conf().replace(str(files.folder), "/etc/holdfast")
-        machine.run("chown holdfast: /etc/holdfast/*")
-        start_holdfast([machine], "port 0", "tls-port 6379", conf)
-        options = "--tls --cacert /etc/holdfast/ca.crt --cert /etc/holdfast/client.crt --key /etc/holdfast/client.key"
-        (machine.root / "etc/holdfast/backup-6379.env").write_text(f"OPTIONS='{options}'\n")
-        machine.run("systemctl start holdfast-backup@6379; ls /var/backups/holdfast/6379/*.rdb")
 
 
 def test_tuning_mends_what_check_system_finds():

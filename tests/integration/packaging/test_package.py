@@ -72,6 +72,11 @@ def test_a_group_runs_by_its_units_and_lives_through_an_upgrade(new_machine):
     assert ask("-p 6380 config set maxmemory-policy allkeys-lfu") == ask("-p 6380 config rewrite") == "OK"
 
     before = machine.run("systemctl show -P MainPID 'holdfast-*'").split()
+    assert "group to 0.6.0 first" in machine.run("! dpkg -i holdfast_*.deb 2>&1")
+    assert machine.run("systemctl show -P MainPID 'holdfast-*'").split() == before
+    units = " ".join(line.split()[0] for line in machine.run("systemctl list-units --plain --no-legend 'holdfast-*@*'").splitlines())
+    machine.run(f"systemctl stop {units}; dpkg -i holdfast_*.deb; systemctl start {units}")
+    before = machine.run("systemctl show -P MainPID 'holdfast-*'").split()
     machine.run("dpkg -i holdfast_*.deb")
     after = machine.run("systemctl show -P MainPID 'holdfast-*'").split()
     assert len(before) == len(after) == 6 and not set(before) & set(after)
@@ -85,7 +90,7 @@ def test_a_group_runs_by_its_units_and_lives_through_an_upgrade(new_machine):
 
     # All were restarted at once, so the other node may have taken over. A replica without a link gives no backup.
     poll(lambda: re.search("role:master|master_link_status:up", ask("info replication")), 60, "the node is back in its group", 0.2)
-    machine.run("systemctl start holdfast-backup@6379")
+    machine.run("runuser -u holdfast -- redis-cli --rdb /var/backups/holdfast/backup.rdb")
     machine.run("dpkg --remove holdfast")
     assert machine.run("systemctl list-units --no-legend 'holdfast-*'") == ""
     machine.run("dpkg -i holdfast_*.deb")  # removed by mistake, say: what is enabled runs again
@@ -100,7 +105,7 @@ def test_a_group_runs_by_its_units_and_lives_through_an_upgrade(new_machine):
         umount disk; rmdir disk /var/lib/holdfast""")
     left = machine.run("find /etc /usr /var/lib /var/log /run -name '*holdfast*'")
     assert left == ""
-    assert machine.run("stat -c %U /var/backups/holdfast/6379/*.rdb") == "holdfast\n"
+    assert machine.run("stat -c %U /var/backups/holdfast/backup.rdb") == "holdfast\n"
 
 
 def test_a_node_takes_the_place_of_redis_and_gives_it_back(machine):

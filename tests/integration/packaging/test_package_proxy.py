@@ -1,6 +1,5 @@
 """The packaged proxy keeps its clients through `systemctl reload` and a package upgrade, in the sandbox of its unit."""
 
-import shutil
 from collections.abc import Iterator
 
 import pytest
@@ -8,7 +7,6 @@ from harness import Workspace, poll
 from machines import Machine
 from packages import machine_with_packages, needs_release_build
 from proxies import PlainClient, ScriptedSentinel
-from releases import V0_4, needs_0_4
 
 pytestmark = [pytest.mark.ours, pytest.mark.long, needs_release_build]
 
@@ -54,21 +52,10 @@ def test_clients_stay_connected(machine: Machine) -> None:
     assert show(machine, "Result") == "success"
 
 
-def expect_restart(machine: Machine, commands: str) -> None:
+def test_a_downgrade_restarts_the_proxy(machine: Machine) -> None:
     before = show(machine, "InvocationID")
-    machine.run(commands)
+    machine.run("/var/lib/dpkg/info/holdfast.postinst configure 999")
     assert show(machine, "InvocationID") != before
     with PlainClient(6379) as client:
         machine.run(f"systemctl reload {UNIT}")
         assert client("PING") == "PONG"
-
-
-def test_a_downgrade_restarts_the_proxy(machine: Machine) -> None:
-    expect_restart(machine, "/var/lib/dpkg/info/holdfast.postinst configure 999")
-
-
-@needs_0_4
-def test_an_upgrade_from_0_4_0_restarts_the_proxy(machine: Machine) -> None:
-    shutil.copy(V0_4 / "holdfast-sentinel", machine.root / "root")
-    machine.run(f"install holdfast-sentinel /usr/bin; systemctl restart {UNIT}")
-    expect_restart(machine, UPGRADE)

@@ -1,27 +1,21 @@
-"""The files in configs/recommended are never written, and a group that runs the previous release's files can adopt them."""
+"""The files in configs/recommended are never written."""
 
 import contextlib
 import http.client
-import pathlib
-import shutil
-import subprocess
 
 import pytest
 
 import recommended
 import samples
 from client_load import PASSWORD
-from guides import blocks
-from harness import BIN, ROOT, patience, poll
-from machine_network import Machines, install_build
+from harness import patience, poll
+from machine_network import Machines
 from machines import Machine, available
 from recommended import client_on, undisturbed_client, wait_complete
-from releases import PREVIOUS, PREVIOUS_COMMIT, needs_previous
 
 pytestmark = pytest.mark.ours
 needs_machines = pytest.mark.skipif(available() is not None, reason=str(available()))
 UNITS = "holdfast-node@6379 holdfast-sentinel@26379"
-SAMPLES = "usr/share/holdfast/recommended"
 
 
 def test_an_override_replaces_removes_or_repeats_the_lines_of_an_option() -> None:
@@ -109,67 +103,3 @@ def test_the_servers_can_be_monitored_and_never_write_to_etc() -> None:
             assert "billing" in client.acl_users() and client.info("memory")["maxmemory"] == 100 << 20
         for machine in machines:
             assert files_in_etc(machine) == before[machine]
-
-
-def install_programs(machine: Machine, directory: pathlib.Path) -> None:
-    for name in ("holdfast-node", "holdfast-sentinel"):
-        (machine.root / "usr/bin" / name).unlink()
-        shutil.copy(directory / name, machine.root / "usr/bin")
-
-
-def install_previous(machine: Machine) -> None:
-    install_build(machine)
-    install_programs(machine, PREVIOUS)
-    for role in ("node", "sentinel", "proxy"):
-        sample = subprocess.check_output(["git", "show", f"{PREVIOUS_COMMIT}:configs/recommended/{role}.conf"], cwd=ROOT)
-        (machine.root / SAMPLES / f"{role}.conf").write_bytes(sample)
-
-
-def start_previous(members: list[Machine], application: Machine) -> None:
-    """Follows the previous release's own guide."""
-    guide = subprocess.check_output(["git", "show", f"{PREVIOUS_COMMIT}:docs/operating/install.md"], cwd=ROOT, text=True)
-    names = " ".join(member.name for member in members)
-    for machine in (*members, application):
-        place = "the application host" if machine is application else "every member"
-        commands = guide.partition(f"```sh on {place}\n")[2].partition("```")[0]
-        machine.run(commands.replace("10.0.0.1 10.0.0.2 10.0.0.3", names).replace("123456", PASSWORD))
-
-
-@needs_machines
-@needs_previous
-@pytest.mark.ci
-def test_a_group_of_the_previous_release_adopts_the_samples_and_rolls_back() -> None:
-    adopt, prepare_rollback = (block.text for block in blocks("docs/CHANGELOG.md") if "http-" in block.text)
-    # Config management replaces the files while the servers run, and a host can crash before it has restarted them.
-    while_running = adopt.replace(f"systemctl stop {UNITS}\n", "").replace("systemctl start", "systemctl restart")
-    with_a_crash = while_running.replace("systemctl restart", "systemctl kill -s KILL holdfast-sentinel@26379\nsystemctl restart")
-
-    with Machines("db1", "db2", "db3", "app", install=install_previous) as (*members, application):
-
-        def restart(member: Machine, commands: str = f"systemctl restart {UNITS}") -> None:
-            before = identity(member)
-            member.run(commands)
-            wait_complete(members)
-            assert identity(member) == before
-
-        start_previous(members, application)
-        wait_complete(members)
-        with undisturbed_client(application):
-            for member in members:
-                install_programs(member, BIN)
-                shutil.copytree(ROOT / "configs/recommended", member.root / SAMPLES, dirs_exist_ok=True)
-                restart(member)
-            for member, commands in zip(members, (adopt, while_running, with_a_crash)):
-                restart(member, commands)
-                assert "sentinel myid" in (member.root / "var/lib/holdfast/26379/sentinel.state").read_text()
-            assert_monitored(members[0], 9369, application)
-            adopted = list(map(files_in_etc, members))
-            with client_on(wait_complete(members)) as node:  # The previous release must be able to load this change's record.
-                node.config_set("maxmemory", 100 << 20)
-            crash_the_primary(members)
-            assert list(map(files_in_etc, members)) == adopted
-            for member in members:
-                member.run(prepare_rollback)
-                install_programs(member, PREVIOUS)
-                restart(member)
-            crash_the_primary(members)

@@ -1,27 +1,28 @@
-"""Upgrades an earlier release's package and rolls it back, with the commands of the manual, while clients write."""
+"""Upgrades the previous release's package and rolls it back, with the commands of the manual, while clients write."""
 
 import contextlib
 import pathlib
 import re
 import shutil
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import pytest
 import redis
 
 from client_load import PASSWORD, Load
-from guides import blocks, follow, only_block, section
+from guides import follow, only_block, section
 from harness import ROOT, poll, rewrites_done
 from machine_network import Machines
 from machines import Machine, available
 from packages import make_packages, make_previous_package, needs_release_build
 from recommended import client_on, undisturbed_client
-from releases import PREVIOUS, PREVIOUS_COMMIT, RELEASES, V0_4_COMMIT
+from releases import PREVIOUS, PREVIOUS_COMMIT, needs_previous
 
 pytestmark = [
     pytest.mark.ours,
     pytest.mark.long,
     needs_release_build,
+    needs_previous,
     pytest.mark.skipif(available() is not None, reason=str(available())),
 ]
 
@@ -140,47 +141,30 @@ def contents(member: Machine, pattern: str) -> dict:
         return {key: (readers[node.type(key)](key), node.execute_command("PEXPIRETIME", key)) for key in node.keys(pattern)}
 
 
-def try_new_features(group: Group) -> None:
-    """Leaves options and commands that 0.4.0 refuses in the members' files, and options that only a failover would save."""
-    with client_on(group.primary()) as node:
-        node.execute_command("JSON.SET", "document", "$", "{}")
-        node.execute_command("BF.ADD", "filter", "item")
-    group.operate()
-    with client_on(group.primary()) as node:
-        assert node.delete("document", "filter") == 2
-    for member in group.members:
-        poll(lambda: not replication(member)["repl_required_modules"], 60, "the keys are deleted")
-        member.run("redis-cli -e -p 26379 sentinel set mymaster busy-timeout 20000 sick-timeout 10000")
-        with client_on(member) as node:
-            node.config_set("batch-max-delay-us", 100)
-            node.config_set("hide-types", "json")
-            node.config_set("proxy-receipts", "no")
+@pytest.fixture(scope="module")
+def old_package(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    return make_previous_package(PREVIOUS, tmp_path_factory.mktemp("previous"), PREVIOUS_COMMIT)
 
 
-@pytest.fixture(scope="module", params=RELEASES)
-def old_package(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    commit = PREVIOUS_COMMIT if request.param == PREVIOUS else V0_4_COMMIT
-    return make_previous_package(request.param, tmp_path_factory.mktemp("previous"), commit)
+def installer(package: pathlib.Path) -> Callable[[Machine], None]:
+    def install(machine: Machine) -> None:
+        shutil.copy(package, machine.root / "root")
+        machine.run("dpkg -i holdfast_*.deb")
+
+    return install
 
 
 @pytest.fixture
 def machines(old_package: pathlib.Path) -> Iterator[list[Machine]]:
-    def install(machine: Machine) -> None:
-        shutil.copy(old_package, machine.root / "root")
-        machine.run("dpkg -i holdfast_*.deb")
-
-    with Machines("db1", "db2", "db3", "app1", "app2", install=install) as started:
+    with Machines("db1", "db2", "db3", "app1", "app2", install=installer(old_package)) as started:
         yield started
         for machine in started:  # pytest shows this if the test has failed.
             print(machine.run("journalctl -o short-precise -u 'holdfast-*'"))
 
 
-@pytest.mark.parametrize("membership, mode, features", [
-    ("classic", "plain", "new"), ("classic", "strict", "old"), ("joined", "plain", "old"), ("joined", "strict", "new"),
-])
-def test_an_upgrade_and_its_rollback_lose_no_write(machines: list[Machine], old_package: pathlib.Path, membership: str, features: str,
-                                                   mode: str) -> None:
-    """An operator who has used no new feature can roll back without preparation."""
+@pytest.mark.parametrize("membership", ["classic", "joined"])
+@pytest.mark.parametrize("mode", ["plain", "strict"])
+def test_an_upgrade_and_its_rollback_lose_no_write(machines: list[Machine], old_package: pathlib.Path, membership: str, mode: str) -> None:
     (new_package,) = make_packages().glob("holdfast_*.deb")
     group = Group(machines, joined=membership == "joined", strict=mode == "strict")
     load, expected = Load(group.members), {}
@@ -197,12 +181,7 @@ def test_an_upgrade_and_its_rollback_lose_no_write(machines: list[Machine], old_
         group.operate()
         group.switch_to(new_package, UPGRADE)
         add_and_compare_values("upgraded")
-        if features == "new":
-            try_new_features(group)
-            follow("docs/CHANGELOG.md", group.members, password=PASSWORD,
-                   only=[block.number for block in blocks("docs/CHANGELOG.md") if "bgrewriteaof" in block.text])
-        else:
-            group.operate()
+        group.operate()
         group.switch_to(old_package, DOWNGRADE)
         group.operate()
         add_and_compare_values("rolled-back")
@@ -210,3 +189,30 @@ def test_an_upgrade_and_its_rollback_lose_no_write(machines: list[Machine], old_
     finally:
         load.stop()
     assert not group.strict or replication(group.primary())["strict_state"] == "on"
+
+
+def test_an_upgrade_that_would_stop_a_backup_or_a_service_is_refused(old_package: pathlib.Path) -> None:
+    (new_package,) = make_packages().glob("holdfast_*.deb")
+    with Machines("db1", install=installer(old_package)) as (machine,):
+        shutil.copy(new_package, machine.root / "root/new.deb")
+        machine.run("systemctl start holdfast-node@6379 holdfast-sentinel@26379; mkdir -p /etc/cron.d; cd /etc/holdfast; "
+                    "touch /etc/more.conf; echo 'include /etc/mor*.conf' >>6379.conf")
+        state = "systemctl show -P InvocationID holdfast-node@6379 holdfast-sentinel@26379; dpkg-query -W -f '${Status} ${Version}' holdfast"
+        before = machine.run(state)
+        for obstacle, named, advice, remedy in [
+            ("systemctl enable holdfast-backup@6379.timer", "holdfast-backup@6379.timer", "holdfast init archive",
+             "systemctl disable holdfast-backup@6379.timer"),
+            ("systemctl start holdfast-backup@6379.timer", "holdfast-backup@6379.timer", "holdfast init archive",
+             "systemctl stop holdfast-backup@6379.timer"),
+            ("echo '@hourly root holdfast-backup /srv' >/etc/cron.d/db", "/etc/cron.d/db", "holdfast init archive",
+             "sed -i 's/^/# /' /etc/cron.d/db"),
+            ("echo 'proxy-trunks 4' >>/etc/holdfast/proxy-6379.conf", "proxy-6379.conf", "Delete the lines",
+             "sed -i /^proxy-trunks/d /etc/holdfast/proxy-6379.conf"),
+            ("echo 'site-merge-version 1' >/etc/more.conf", "/etc/more.conf:1", "Delete the lines", ": >/etc/more.conf"),
+        ]:
+            text = machine.run(f"{obstacle}; ! dpkg -i new.deb 2>&1")
+            assert named in text and advice in text, text
+            assert machine.run(state) == before
+            machine.run(f"systemctl start holdfast-backup@6379; {remedy}")
+        machine.run("dpkg -i new.deb; ls /var/backups/holdfast/6379/*.rdb")
+        assert_running(machine, new_package, "holdfast-node@6379", "holdfast-sentinel@26379")

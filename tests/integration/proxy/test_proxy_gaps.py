@@ -14,7 +14,7 @@ from certificates import Certificates
 from harness import Group, Server, free_port, patience, poll
 from proxies import PlainClient, proxy_metrics, start_proxy
 from proxy_site import NO_FILES, PASSWORD, Site
-from releases import PREVIOUS, V0_4, needs_previous, with_0_4
+from releases import PREVIOUS, needs_previous
 from settling import Verdict
 
 pytestmark = pytest.mark.ours
@@ -72,7 +72,7 @@ def has_unread_input(node, carriers):
     return Verdict(None if unread else f"the link's sockets, with their states and queues, are {sockets}")
 
 
-@pytest.mark.parametrize("threads, tls, release", [(4, False, None), (4, True, None), (1, False, None), with_0_4(4, False, V0_4, id="0.4.0"),
+@pytest.mark.parametrize("threads, tls, release", [(4, False, None), (4, True, None), (1, False, None),
                                                    pytest.param(4, False, PREVIOUS, id="previous", marks=needs_previous)])
 def test_a_job_goes_only_to_a_worker_that_is_still_there(space, tmp_path, threads, tls, release):
     space.certificates = Certificates(tmp_path) if tls else None

@@ -8,7 +8,6 @@ from harness import poll
 from planned_changes import PROMOTIONS, clean_restart, failover_command, restart_replica, unreachable
 from proxies import PlainClient, start_proxy
 from proxy_site import Site
-from releases import V0_4, needs_0_4
 from tiers import long
 
 pytestmark = pytest.mark.ours
@@ -177,19 +176,6 @@ def test_a_successor_without_the_option_disconnects_the_listener(space, request)
     assert site.client("AUTH limited x")(ENABLE).startswith("NOPERM")
     stop_abruptly(site)
     site.expect_disconnect(listener, "state")
-
-
-@needs_0_4
-@pytest.mark.parametrize("enabled", [True, False])
-def test_a_successor_of_0_4_0_disconnects_only_listeners(space, request, enabled):
-    site = Site(space, request, replicas=0)
-    site.add_replica(V0_4 / "holdfast-node")
-    listener = site.client(*[ENABLE] * enabled, "SUBSCRIBE quiet", "PSUBSCRIBE __key*")
-    site.cutter.deaf = True
-    expire(site, "key")
-    site.crash()
-    site.expect_disconnect(listener, "state") if enabled else expect_no_gap(site, listener)
-    assert site.direct("DBSIZE") == 0
 
 
 def test_only_notifications_with_a_subscriber_are_replicated(space, request):

@@ -21,8 +21,8 @@ CACHE = "maxmemory 40mb\nmaxmemory-policy allkeys-lru\n"
 
 @pytest.fixture
 def make_site(space, request):
-    def make(conf="", replicas=0, proxy_conf="", cutter=False):
-        site = Site(space, request, conf, replicas, proxy_conf)
+    def make(conf="", replicas=0, proxy_conf="", cutter=False, trunks=True):
+        site = Site(space, request, conf, replicas, proxy_conf, trunks)
         if not cutter:
             site.sentinel.switch(site.primary.port)
             site.proxy.wait_log(rf"is 127.0.0.1:{site.primary.port},")
@@ -104,7 +104,7 @@ def test_a_small_maxmemory_does_not_limit_the_receipts(make_site):
 
 def test_pipelines_that_wait_for_the_proxy_evict_nothing(make_site):
     # On a trunk, the deaf cutter would also withhold the credit that the pipelines need.
-    site = make_site(CACHE + "io-threads 2\nrepl-backlog-size 1mb\n", proxy_conf="proxy-trunks 0\n", cutter=True)
+    site = make_site(CACHE + "io-threads 2\nrepl-backlog-size 1mb\n", cutter=True, trunks=False)
     fill(site)
     # The I/O thread's read buffers count toward maxmemory, as for direct clients. Those of eight clients can fill the room.
     clients, count = [site.client() for _ in range(4)], 40_000

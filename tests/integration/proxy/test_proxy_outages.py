@@ -126,7 +126,7 @@ def test_a_refusing_proxy_can_be_rolled_back_and_upgraded(space: Workspace, ends
         path.unlink()
         path.symlink_to(program)
         reload(proxy.pid)
-        poll(lambda refuses=program == PROGRAM: is_refused(proxy.port) == refuses, 30, "each release treats new clients in its own way")
+        poll(lambda: is_refused(proxy.port), 30, "the new process refuses connections too")
     space.node("node", NO_FILES, port=port)
     poll(lambda: ping(proxy.port) == "PONG", 30, "the proxy serves")
 

@@ -16,7 +16,6 @@ from certificates import Certificates
 from harness import HOLDFAST, REDIS, ROOT, Group, free_port, patience, poll
 from proxies import LinkCutter, PlainClient, is_refused, proxy_metrics, start_proxy, wait_notice, watch
 from read_site import NODE_CONF, ReadSite, port_of, wait_states
-from releases import V0_4, with_0_4
 
 pytestmark = pytest.mark.ours
 
@@ -84,9 +83,8 @@ def test_no_write_is_accepted(make_site, role):
     assert node.info()["rdb_changes_since_last_save"] == changes
 
 
-@pytest.mark.parametrize("server", ["redis", with_0_4("0.4.0")])
-def test_nodes_that_cannot_refuse_writes_are_not_used(make_site, server):
-    site = make_site(replicas=0, **{"argv0": V0_4 / "holdfast-node"} if server == "0.4.0" else {"kind": REDIS})
+def test_nodes_that_cannot_refuse_writes_are_not_used(make_site):
+    site = make_site(replicas=0, kind=REDIS)
     assert site.client()("SET k x").startswith("ERR No node of this group can make a connection read-only")
     site.add_replica()
     wait_states(site.proxy, in_sync=1, unsupported=1)

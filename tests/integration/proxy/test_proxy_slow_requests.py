@@ -11,7 +11,7 @@ from certificates import Certificates
 from harness import Group, Server, Workspace, poll, sanitized
 from proxies import PlainClient, proxy_metrics, start_proxy, wait_notice, watch
 from proxy_site import PASSWORD, Site
-from releases import RELEASES, V0_4, needs_0_4
+from releases import PREVIOUS, needs_previous
 
 pytestmark = pytest.mark.ours
 
@@ -230,25 +230,11 @@ def test_sentinels_replace_a_stuck_primary_with_tls_threads_and_users(space: Wor
     group.primary.kill()
 
 
-# --- Earlier releases.
+# --- The previous release.
 
-@needs_0_4
-def test_a_successor_of_0_4_0_disconnects_only_the_guilty_client(space: Workspace, request: pytest.FixtureRequest) -> None:
-    site = watched(Site(space, request, replicas=0, proxy_conf="proxy-hold-time 24000\n"))
-    site.add_replica(V0_4 / "holdfast-node")
-    guilty, bystander = site.client(), site.client("INCR n")
-    site.wait_replicated()
-    guilty.send(ENDLESS)
-    site.proxy.wait_log(NAMED)
-    bystander.send("INCR n")
-    site.fail_over()
-    site.expect_disconnect(guilty, "repeated")
-    assert bystander.read() == 2
-
-
-@pytest.mark.parametrize("release", RELEASES)
-def test_a_proxy_of_an_earlier_release_resumes_its_clients(space: Workspace, site: Site, release: pathlib.Path) -> None:
-    site.proxy = start_proxy(space, site.sentinel, name="previous", program=release / "holdfast-sentinel")
+@needs_previous
+def test_a_proxy_of_the_previous_release_resumes_its_clients(space: Workspace, site: Site) -> None:
+    site.proxy = start_proxy(space, site.sentinel, name="previous", program=PREVIOUS / "holdfast-sentinel")
     client = site.client()
     site.execute_unanswered(client, "INCR n")
     site.crash()

@@ -16,7 +16,6 @@ from no_retry_clients import DATABASE, Clients
 from proxies import PlainClient, encode, is_refused, proxy_metrics, start_proxy
 from proxy_reloads import PROGRAM, Multiplexer, append_config, reload, short_connections, try_reload, wait_gone
 from proxy_site import PASSWORD, Site
-from releases import V0_4, needs_0_4
 from tiers import cases
 
 pytestmark = pytest.mark.ours
@@ -196,19 +195,6 @@ def test_the_old_process_continues_if_the_new_one_fails(space: Workspace, site: 
     path.symlink_to(PROGRAM)
     reload(proxy.pid)
     assert client("EXEC") == [1, 2]
-
-
-@needs_0_4
-def test_a_reload_from_or_to_0_4_0_fails_without_harm(space: Workspace, site: Site) -> None:
-    path, programs = space.folder / "holdfast-sentinel", [PROGRAM, V0_4 / "holdfast-sentinel"]
-    path.symlink_to(PROGRAM)
-    for number, replacement in enumerate(reversed(programs)):
-        site.proxy = start_proxy(space, site.sentinel, "proxy-share-port yes\nhttp-port 0\n", name=f"proxy{number}", program=path)
-        client = site.client()
-        path.unlink()
-        path.symlink_to(replacement)
-        assert try_reload(site.proxy.pid).returncode == 1 and client("PING") == "PONG"
-        assert site.proxy.log().count("Ready to accept") == 1
 
 
 # --- Signals and supervisors.

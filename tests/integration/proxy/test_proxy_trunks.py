@@ -14,12 +14,11 @@ from trunk_peer import CREDIT, DATA, FIRST_WINDOW, MAX_CHANNELS, OPEN, TrunkPeer
 
 pytestmark = pytest.mark.ours
 
-ONE_TRUNK = "proxy-trunks 1\n"
 
 
 @pytest.fixture
 def site(space: Workspace, request: pytest.FixtureRequest) -> Site:
-    return Site(space, request, replicas=0, proxy_conf=ONE_TRUNK)
+    return Site(space, request, replicas=0)
 
 
 def client_lines(node: Server) -> dict[str, dict[str, str]]:
@@ -34,9 +33,9 @@ def open_sockets(process: Server) -> int:
 # --- Through a proxy.
 
 @pytest.mark.quick
-@pytest.mark.parametrize("trunks", [0, 1, 3])
-def test_clients_share_the_configured_number_of_connections(space: Workspace, request: pytest.FixtureRequest, trunks: int) -> None:
-    site = Site(space, request, replicas=0, proxy_conf=f"proxy-trunks {trunks}\n")
+@pytest.mark.parametrize("trunks", [0, 1])
+def test_clients_share_one_connection_unless_the_node_refuses(space: Workspace, request: pytest.FixtureRequest, trunks: int) -> None:
+    site = Site(space, request, replicas=0, trunks=bool(trunks))
     before = open_sockets(site.primary)
     clients = [site.client(f"SELECT {number % 16}", f"CLIENT SETNAME c{number}") for number in range(60)]
     assert [client("INCR n") for client in clients] == [number // 16 + 1 for number in range(60)]
@@ -92,7 +91,7 @@ def test_a_reload_passes_the_trunk_without_the_node_noticing(site: Site) -> None
 def test_a_trunk_is_encrypted_like_a_link(space: Workspace, tmp_path: pathlib.Path) -> None:
     space.certificates = Certificates(tmp_path)
     group, port = Group(space, replicas=0, sentinels=1), free_port()
-    start_proxy(space, group, f"port {port}\n{ONE_TRUNK}", wait=False)
+    start_proxy(space, group, f"port {port}\n", wait=False)
     with PlainClient(port) as first, PlainClient(port) as second:
         value = "v" * 3_000_000
         assert first("SET", "k", value) == "OK" and second("GET k") == value
@@ -114,7 +113,7 @@ class BrokenNode(ThreadedServer):
 
 def test_the_proxy_closes_a_malformed_trunk_and_keeps_its_clients(space: Workspace) -> None:
     with contextlib.closing(BrokenNode()) as broken, contextlib.closing(ScriptedSentinel(broken.port)) as sentinel:
-        proxy = start_proxy(space, sentinel, ONE_TRUNK + "proxy-hold-time 120000\n", wait=False)
+        proxy = start_proxy(space, sentinel, "proxy-hold-time 120000\n", wait=False)
         with PlainClient(proxy.port) as client:
             client.send("INCR n")
             proxy.wait_log("Closing the trunk with .* never opened")

@@ -1,19 +1,18 @@
-"""Proxies and nodes of earlier releases work with the current ones, also through a failover from one version to the other."""
+"""Proxies and nodes of the previous release work with the current ones, also through a failover from one version to the other."""
 
 import itertools
-import pathlib
 
 import pytest
 
 import tiers
 from failing_group import FailingGroup
-from harness import BIN, Workspace, poll, rewrites_done
+from harness import BIN, poll, rewrites_done
 from no_retry_clients import Clients, strings_of
 from proxies import proxy_metrics, start_proxy
 from proxy_site import PASSWORD, Site
-from releases import RELEASES, V0_4, needs_0_4
+from releases import PREVIOUS, needs_previous
 
-pytestmark = pytest.mark.ours
+pytestmark = [pytest.mark.ours, needs_previous]
 
 VERSIONS = ("old", "new")
 MIXES = [mix for mix in itertools.product(VERSIONS, repeat=3) if len(set(mix)) > 1]
@@ -35,13 +34,8 @@ PIPELINES = {
 }
 
 
-@pytest.fixture(params=RELEASES)
-def release(request: pytest.FixtureRequest) -> pathlib.Path:
-    return request.param
-
-
-def program(release, version, role):
-    return str((release if version == "old" else BIN) / f"holdfast-{role}")
+def program(version, role):
+    return str((PREVIOUS if version == "old" else BIN) / f"holdfast-{role}")
 
 
 def check_no_disconnects(proxy):
@@ -49,13 +43,13 @@ def check_no_disconnects(proxy):
     assert not any(count for name, count in metrics.items() if name.startswith("disconnects_total")), metrics
 
 
-def mixed_site(space, request, release, proxy, primary, successor, conf=""):
+def mixed_site(space, request, proxy, primary, successor, conf=""):
     """Returns a site without replicas. The nodes that it starts later have the version `successor`."""
-    space.kind = program(release, primary, "node")
+    space.kind = program(primary, "node")
     site = Site(space, request, conf, replicas=0)
-    space.kind = program(release, successor, "node")
+    space.kind = program(successor, "node")
     site.proxy.stop()
-    site.proxy = start_proxy(space, site.sentinel, HOLD, name=f"{proxy}-proxy", program=program(release, proxy, "sentinel"))
+    site.proxy = start_proxy(space, site.sentinel, HOLD, name=f"{proxy}-proxy", program=program(proxy, "sentinel"))
     return site
 
 
@@ -90,9 +84,9 @@ def read_replies(site, clients):
 
 @pytest.mark.parametrize("source", ["stream", "full_sync"])
 @pytest.mark.parametrize("proxy, primary, successor", MIXES)
-def test_requests_in_flight_run_once(space, request, release, proxy, primary, successor, source):
+def test_requests_in_flight_run_once(space, request, proxy, primary, successor, source):
     """`source` is where the successor gets the receipts from."""
-    site = mixed_site(space, request, release, proxy, primary, successor)
+    site = mixed_site(space, request, proxy, primary, successor)
     if source == "stream":
         site.add_replica()
     clients = send_unanswered(site)
@@ -103,14 +97,14 @@ def test_requests_in_flight_run_once(space, request, release, proxy, primary, su
 
 
 @pytest.mark.parametrize("proxy, primary, successor", MIXES)
-def test_connections_keep_their_state_there_and_back(space, request, release, proxy, primary, successor):
-    site = mixed_site(space, request, release, proxy, primary, successor)
+def test_connections_keep_their_state_there_and_back(space, request, proxy, primary, successor):
+    site = mixed_site(space, request, proxy, primary, successor)
     greeted = site.client(f"HELLO 3 AUTH app {PASSWORD} SETNAME greeted")
     worker, subscriber = site.client("CLIENT ID"), site.client("HELLO 3", "CLIENT ID", "SUBSCRIBE news")
     transaction, publisher = site.client("HELLO 2"), site.client()
     sha = publisher("SCRIPT", "LOAD", "return 7")
     for number, version in enumerate([successor, primary], 1):
-        space.kind = program(release, version, "node")
+        space.kind = program(version, "node")
         site.add_replica()
         assert publisher("PUBLISH news delivered") == 1
         assert subscriber.read() == ["message", "news", "delivered"]
@@ -133,15 +127,15 @@ def test_connections_keep_their_state_there_and_back(space, request, release, pr
 
 @pytest.mark.parametrize("strict", [True, tiers.long(False)], ids=["strict", "plain"])
 @pytest.mark.parametrize("version", tiers.cases(VERSIONS, ci=["new"]))
-def test_busy_clients_notice_neither_upgrades_nor_rollbacks(space, release, version, strict):
+def test_busy_clients_notice_neither_upgrades_nor_rollbacks(space, version, strict):
     """`version` is that of the proxy and the sentinels. Plain mode has no crash, because that may lose writes."""
-    group = FailingGroup(space, strict, kind=program(release, version, "sentinel"), node_kind=program(release, "new", "node"))
-    proxy = start_proxy(space, group, HOLD, program=program(release, version, "sentinel"))
+    group = FailingGroup(space, strict, kind=program(version, "sentinel"), node_kind=program("new", "node"))
+    proxy = start_proxy(space, group, HOLD, program=program(version, "sentinel"))
     failovers = [FailingGroup.hand_over, FailingGroup.kill_before_replies if strict else FailingGroup.stop]
     with Clients(proxy.port) as clients:
         for fail_over, successor in itertools.product(failovers, ["old", "new"]):
             print(f"{fail_over.__name__} to the {successor} version", flush=True)
-            node = program(release, successor, "node")
+            node = program(successor, "node")
             group.recover(node)
             for replica in group.replicas():
                 if replica.argv[0] != node:
@@ -154,7 +148,7 @@ def test_busy_clients_notice_neither_upgrades_nor_rollbacks(space, release, vers
             clients.wait_progress()
             assert group.primary.argv[0] == node
         expected = clients.finish()
-    group.recover(program(release, "old", "node"))
+    group.recover(program("old", "node"))
     for node in group.nodes:
         poll(lambda: strings_of(node) == expected, 20, f"{node.name} has exactly what the clients wrote")
     check_no_disconnects(proxy)
@@ -170,9 +164,9 @@ def dataset_of(node):
 
 @pytest.mark.parametrize("file", ["rdb", "aof", "rewritten_aof"])
 @pytest.mark.parametrize("writer, reader", [("new", "old"), ("old", "new")])
-def test_files_written_behind_a_proxy_load_in_the_other_version(space, request, release, writer, reader, file):
+def test_files_written_behind_a_proxy_load_in_the_other_version(space, request, writer, reader, file):
     """The files have the records of clients that have left, and of clients that still wait for their replies."""
-    site = mixed_site(space, request, release, writer, writer, reader, "" if file == "rdb" else "appendonly yes\n")
+    site = mixed_site(space, request, writer, writer, reader, "" if file == "rdb" else "appendonly yes\n")
     with Clients(site.proxy.port) as departed:
         for _ in range(3):
             departed.wait_progress()
@@ -190,23 +184,4 @@ def test_files_written_behind_a_proxy_load_in_the_other_version(space, request, 
     assert dataset_of(site.primary) == expected
     assert site.direct("EVALSHA", sha, 0) == 7
     site.proxy.resume()
-    disconnected = read_replies(site, clients)
-    # An AOF has large reads in place of their replies. 0.4.0 cannot repeat them, so it has to disconnect their clients.
-    assert not disconnected or (release, reader, file) == (V0_4, "old", "aof")
-
-
-@needs_0_4
-def test_long_pipelines_of_an_old_proxy_finish_although_it_sends_no_deliveries(space: Workspace, request: pytest.FixtureRequest) -> None:
-    site = Site(space, request, "maxmemory 20mb\n", replicas=0)
-    site.client("INCR n")
-    poll(lambda: site.primary.info("clients")["proxy_receipts"] == 0, 20, "the new proxy has sent deliveries")
-    site.proxy = start_proxy(space, site.sentinel, HOLD, name="old-proxy", program=V0_4 / "holdfast-sentinel")
-    clients, writes = [site.client() for _ in range(10)], [f"SET page {PAGE}"] * 40
-    site.direct("CLIENT PAUSE 600000 WRITE")
-    for client in clients:
-        client.send("SET k v", "ACL WHOAMI", *writes)  # The write after an ACL command waits for the proxy.
-    site.wait_blocked(len(clients))
-    site.direct("CLIENT UNPAUSE")
-    replies = ["OK", "default"] + ["OK"] * len(writes)
-    for client in clients:
-        assert [client.read() for _ in replies] == replies
+    assert not read_replies(site, clients)

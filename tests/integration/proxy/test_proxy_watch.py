@@ -1,6 +1,5 @@
 """A WATCH through the proxy outlives its link, and its EXEC fails only if a watched key may have changed."""
 
-import pathlib
 from collections.abc import Callable
 
 import pytest
@@ -9,7 +8,7 @@ from harness import Workspace, poll
 from planned_changes import PROMOTIONS, failover_command, restart_replica, unreachable
 from proxies import PlainClient, start_proxy
 from proxy_site import NO_FILES, Site
-from releases import RELEASES
+from releases import PREVIOUS, needs_previous
 from settling import settled
 
 pytestmark = pytest.mark.ours
@@ -195,21 +194,20 @@ def test_strict_mode_keeps_a_watch_through_a_handover_and_a_crash(space: Workspa
             assert commits(kept) and not commits(changed)
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_an_earlier_release_fails_the_transaction_and_so_does_its_successor(
-        space: Workspace, request: pytest.FixtureRequest, release: pathlib.Path) -> None:
+@needs_previous
+def test_a_watch_survives_failovers_to_the_previous_release_and_back(space: Workspace, request: pytest.FixtureRequest) -> None:
     site = Site(space, request, replicas=0)
-    site.add_replica(release / "holdfast-node")
+    site.add_replica(PREVIOUS / "holdfast-node")
     early, late = site.client("WATCH a"), site.client("WATCH a")
     failover_command(site)
-    assert not commits(early) and late("WATCH b") == "OK" and site.direct("SET b 1") == "OK"
+    assert commits(early) and late("WATCH b") == "OK" and site.direct("SET b 1") == "OK"
     failover_command(site)
     assert not commits(late)
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_a_proxy_of_an_earlier_release_keeps_a_watch_too(site: Site, release: pathlib.Path) -> None:
-    site.proxy = start_proxy(site.space, site.sentinel, name="previous", program=release / "holdfast-sentinel")
+@needs_previous
+def test_a_proxy_of_the_previous_release_keeps_a_watch_too(site: Site) -> None:
+    site.proxy = start_proxy(site.space, site.sentinel, name="previous", program=PREVIOUS / "holdfast-sentinel")
     client = site.client("WATCH key")
     failover_command(site)
     assert commits(client)

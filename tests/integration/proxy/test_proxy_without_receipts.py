@@ -6,7 +6,7 @@ from harness import poll
 from planned_changes import PROMOTIONS, clean_restart, failover_command, restart_replica
 from proxies import PlainClient, start_proxy
 from proxy_site import NO_FILES, Site
-from releases import RELEASES, V0_4, needs_0_4
+from releases import PREVIOUS, needs_previous
 from tiers import long
 
 pytestmark = pytest.mark.ours
@@ -82,21 +82,11 @@ def test_a_change_of_the_option_applies_to_connected_clients(space, request, fir
     assert site.direct("GET n") == "2"
 
 
-@needs_0_4
-def test_a_successor_of_0_4_0_repeats_no_write(space, request):
-    site = Site(space, request, OFF, replicas=0)
-    site.add_replica(V0_4 / "holdfast-node")
-    client = with_lost_replies(site)
-    site.crash()
-    site.expect_disconnect(client, "unknown_history")
-    assert site.direct("GET n") == "2"
-
-
-@pytest.mark.parametrize("release", RELEASES)
+@needs_previous
 @pytest.mark.parametrize("change", [failover_command, Site.crash])
-def test_a_proxy_of_an_earlier_release_works_the_same(space, request, change, release):
+def test_a_proxy_of_the_previous_release_works_the_same(space, request, change):
     site = Site(space, request, OFF)
-    site.proxy = start_proxy(space, site.sentinel, name="previous", program=release / "holdfast-sentinel")
+    site.proxy = start_proxy(space, site.sentinel, name="previous", program=PREVIOUS / "holdfast-sentinel")
     client = with_lost_replies(site)
     change(site)
     expect_replies(client) if change is failover_command else site.expect_disconnect(client, "receipt_gone")

@@ -79,9 +79,9 @@ def start_twemproxy(space: Workspace, group: Group) -> Route:
     return Route(group.nodes, [twemproxy.wait_ready()], on_port(port))
 
 
-def start_proxies(space: Workspace, group: Group, count: int, trunks: int = 1) -> Route:
+def start_proxies(space: Workspace, group: Group, count: int) -> Route:
     """The kernel spreads the clients over them."""
-    port, conf = free_port(), f"proxy-share-port yes\nproxy-trunks {trunks}\n"
+    port, conf = free_port(), "proxy-share-port yes\n"
     return Route(group.nodes, [start_proxy(space, group, conf, f"proxy-{port}-{n}", port) for n in range(count)], on_port(port))
 
 
@@ -92,7 +92,6 @@ def test_what_a_request_costs(space: Workspace, tmp_path: pathlib.Path) -> None:
     routes |= {
         "Strict, directly": Route(group.nodes, [], on_port(group.primary.port)),
         "Proxy": start_proxies(space, group, 1),
-        "Proxy without trunks": start_proxies(space, group, 1, trunks=0),
         "twemproxy": start_twemproxy(space, group),
         "5 proxies": start_proxies(space, group, 5 if MEASURES else 2),
         "25 proxies": start_proxies(space, group, 25 if MEASURES else 2),
@@ -101,10 +100,8 @@ def test_what_a_request_costs(space: Workspace, tmp_path: pathlib.Path) -> None:
     with Workspace() as encrypted:
         encrypted.certificates = Certificates(tmp_path)
         group = Group(encrypted, strict=True, node_conf=NODES)
-        for title, trunks in (("Proxy, TLS", 1), ("Proxy, TLS, without trunks", 0)):
-            port = free_port()
-            proxy = start_proxy(encrypted, group, f"port {port}\nproxy-trunks {trunks}\n", f"proxy{trunks}")
-            routes[title] = Route(group.nodes, [proxy], on_port(port))
+        port = free_port()
+        routes["Proxy, TLS"] = Route(group.nodes, [start_proxy(encrypted, group, f"port {port}\n")], on_port(port))
         primaries = [route.nodes[0] for route in routes.values()]
         for process in (*space.processes, *encrypted.processes) if MEASURES else ():
             pin(process, 0 if process in primaries else 1)
@@ -154,26 +151,21 @@ def client_that_never_reads(port: int) -> Iterator[None]:
         yield
 
 
-def record_p99(title: str, rounds: list[list[float]]) -> None:
-    sockets, *trunks = map(statistics.median, zip(*rounds))
-    record(title, f"{sockets:,.0f}", *(f"{value:,.0f} (**{value / sockets:.2f}**)" for value in trunks))
+def record_p99(title: str, rounds: list[float]) -> None:
+    record(title, f"{statistics.median(rounds):,.0f}")
 
 
 @pytest.mark.skipif(not (BIN / "bench_load").exists(), reason="this build has no bench_load")
 def test_latency_beside_other_clients(space: Workspace) -> None:
     group = Group(space, replicas=0, sentinels=1)
     group.primary.cli("SETRANGE", "large", 8_000_000 - 1, "x")
-    proxies = [start_proxy(space, group, f"proxy-trunks {trunks}\n", f"proxy{trunks}") for trunks in (0, 1, 4)]
+    proxy = start_proxy(space, group)
     for process in space.processes if MEASURES else ():
         pin(process, 0 if process is group.primary else 1)
     for title, neighbour in (("Alone", contextlib.nullcontext), ("Beside a reader of 8 MB values", large_reader),
                              ("Beside a client that never reads", client_that_never_reads)):
-        rounds: list[list[float]] = [[] for _ in range(ROUNDS)]
-        for figures in rounds:
-            for proxy in proxies:
-                with neighbour(proxy.port):
-                    figures.append(p99_us(proxy.port, 1.5))
-        record_p99(title, rounds)
+        with neighbour(proxy.port):
+            record_p99(title, [p99_us(proxy.port, 1.5) for _ in range(ROUNDS)])
 
 
 @pytest.mark.skipif(not (BIN / "bench_load").exists(), reason="this build has no bench_load")
@@ -185,9 +177,8 @@ def test_latency_when_packets_are_lost(space: Workspace) -> None:
             node = space.node("node", f'save ""\nprotected-mode no\nbind 127.0.0.1 {wire.ADDRESSES[0]}\n')
         with wire.hosts[1], contextlib.closing(ScriptedSentinel(node.port)) as sentinel:
             sentinel.primary_host = wire.ADDRESSES[0]
-            proxies = [start_proxy(space, sentinel, f"proxy-trunks {trunks}\n", f"proxy{trunks}") for trunks in (0, 1, 4)]
+            proxy = start_proxy(space, sentinel)
             for wire.loss in (0.001, 0.01):
-                record_p99(f"With {wire.loss:.1%} packet loss", [[p99_us(proxy.port, 4) for proxy in proxies] for _ in range(ROUNDS)])
+                record_p99(f"With {wire.loss:.1%} packet loss", [p99_us(proxy.port, 4) for _ in range(ROUNDS)])
             wire.loss = 0
-            for proxy in proxies:
-                proxy.stop()
+            proxy.stop()

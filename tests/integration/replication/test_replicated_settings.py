@@ -578,18 +578,13 @@ def test_redis_and_valkey_replicas_ignore_the_changes(space: Workspace, connect:
 
 
 @needs_previous
-def test_an_upgraded_replica_gets_the_changes_that_it_has_ignored(space: Workspace) -> None:
+def test_a_replica_of_the_previous_release_gets_the_changes_and_keeps_them_in_its_upgrade(space: Workspace) -> None:
     primary = space.node("primary", ON + AOF + FILES)
     succeed(primary, *CHANGES[:2])
-    replica = add_replica(space, primary, PLAIN + AOF + FILES, argv0=PREVIOUS / "holdfast-node")
+    replica = add_replica(space, primary, ON + AOF + FILES, argv0=PREVIOUS / "holdfast-node")
     succeed(primary, CHANGES[2], "CONFIG SET notify-keyspace-events Ex")
     catch_up(primary, replica)
-    assert (state(replica), call(replica, "CONFIG GET notify-keyspace-events")[1]) == (AS_IN_FILES, "xE")
-    edit(replica, PLAIN, ON)
-    replica = restart(space, replica)
-    poll(lambda: state(replica) == CHANGED, 30, "the replica has the changes")
-    assert primary.info("stats")["sync_partial_ok"] == 1
-    catch_up(primary, replica)
+    assert (state(replica), call(replica, "CONFIG GET notify-keyspace-events")[1]) == (CHANGED, "xE")
     primary.kill()
     assert state(restart(space, replica)) == CHANGED
 
@@ -608,12 +603,12 @@ def test_keyspace_events_that_the_previous_release_has_replicated_are_passed_on(
 
 @needs_previous
 @pytest.mark.parametrize("storage", [AOF, AOF + "aof-use-rdb-preamble no\n", RDB], ids=["aof", "base of commands", "rdb"])
-def test_a_rollback_keeps_the_changes_in_the_config_file(space: Workspace, storage: str) -> None:
+def test_a_rollback_keeps_the_changes(space: Workspace, storage: str) -> None:
     node = space.node("node", ON + storage + FILES)
     succeed(node, CHANGES[0], "SET key value")
     if storage != RDB:
         succeed(node, "BGREWRITEAOF")
         node.wait_log("Background AOF rewrite finished successfully")
-    succeed(node, *CHANGES[1:], "CONFIG SET replicate-settings no", "CONFIG REWRITE")
+    succeed(node, *CHANGES[1:])
     node = restart(space, node, argv0=PREVIOUS / "holdfast-node")
     assert (state(node), call(node, "GET key")) == (CHANGED, "value")

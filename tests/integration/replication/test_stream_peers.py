@@ -9,7 +9,7 @@ import pytest
 from differential import Bare
 from harness import HOLDFAST, REDIS, Workspace, poll
 from newer_servers import newer_server
-from releases import RELEASES
+from releases import PREVIOUS, needs_previous
 from replicas import start_replica
 
 pytestmark = pytest.mark.ours
@@ -26,7 +26,7 @@ def fill(client):
     return client.call(*RETRY)
 
 
-@pytest.mark.parametrize("release", [pytest.param(None, id="current"), *RELEASES])
+@pytest.mark.parametrize("release", [pytest.param(None, id="current"), pytest.param(PREVIOUS, id="previous", marks=needs_previous)])
 def test_a_full_sync_carries_producer_state(space, release):
     program = {"argv0": str(release / "holdfast-node")} if release else {}
     primary = space.node("primary", CONF, **program)

@@ -47,11 +47,10 @@ def two(space: Workspace) -> Iterator[TwoHosts]:
         yield TwoHosts(space, ends)
 
 
-@pytest.mark.parametrize("conf, trunks", [(SHORT_KEEPALIVE, 1), tiers.long(SHORT_KEEPALIVE, 0), tiers.long("", 1)],
-                         ids=["trunk", "sockets", "defaults"])
-def test_a_node_drops_the_clients_of_a_vanished_proxy_and_they_can_still_resume(two: TwoHosts, conf: str, trunks: int) -> None:
+@pytest.mark.parametrize("conf", [SHORT_KEEPALIVE, tiers.long("")], ids=["short", "defaults"])
+def test_a_node_drops_the_clients_of_a_vanished_proxy_and_they_can_still_resume(two: TwoHosts, conf: str) -> None:
     two.start_primary(conf)
-    proxy = two.start_proxy(f"proxy-trunks {trunks}\n")
+    proxy = two.start_proxy("")
     writer, worker, subscriber = [two.connect("127.0.0.1", proxy.port) for _ in range(3)]
     assert writer("PING") == "PONG" and subscriber("SUBSCRIBE news")
     worker.send("BLPOP jobs 0")

@@ -127,10 +127,9 @@ def test_a_lost_site_that_returns_empty_syncs(reader: Reader) -> None:
 def test_a_backup_restores_some_keys_or_all_sites(reader: Reader, space: Workspace, source: str) -> None:
     reader.tokyo("RPUSH", "list", "a", "b")
     reader.wait_keys("old", "list")
-    backups = space.subfolder("backups")
-    subprocess.run([ROOT / "deploy/backup/holdfast-backup", backups, "-p", str(getattr(reader, source).port)], check=True,
-                   env={"PATH": f"{BIN}:{os.environ['PATH']}", "REDISCLI_AUTH": PASSWORD}, timeout=patience(60))
-    (backup,) = backups.iterdir()
+    backup = space.subfolder("backups") / "backup.rdb"
+    subprocess.run(["redis-cli", "-p", str(getattr(reader, source).port), "--rdb", backup], check=True,
+                   env=os.environ | {"REDISCLI_AUTH": PASSWORD}, timeout=patience(60))
     reader.tokyo("FLUSHALL")
     reader.tokyo("SET", "new", 1)
     reader.wait_keys("new")

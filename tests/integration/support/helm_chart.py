@@ -10,7 +10,7 @@ from harness import ROOT
 
 CHART = ROOT / "deploy/helm"
 PASSWORD = {"auth": {"password": "secret"}}
-BACKUP = {"backup": {"schedule": "@hourly", "existingClaim": "backups", "reader": True}}
+BACKUP = {"backup": {"to": "/archive", "existingClaim": "backups"}}
 RECOMMENDED = yaml.safe_load((CHART / "values-recommended.yaml").read_text())
 RECOMMENDED["monitoring"]["auth"]["password"] = "scraper"  # Rendering cannot generate it.
 EVERYTHING = {

@@ -1,7 +1,6 @@
 """Starts holdfast-sentinel --proxy in front of a group, and has the stand-ins that its tests need."""
 
 import contextlib
-import os
 import re
 import selectors
 import socket
@@ -17,8 +16,6 @@ def start_proxy(space, group, conf="", name="proxy", port=None, password=None, w
     lines = f"port 0\ntls-port {port}\n{space.certificates.conf()}" if space.certificates else f"port {port}\n"
     lines += f"http-port {http_port}\nproxy-group {group.name}\n"
     lines += "".join(f"proxy-sentinel 127.0.0.1 {sentinel.port}\n" for sentinel in group.sentinels)
-    if (trunks := os.environ.get("HOLDFAST_DEFAULT_TRUNKS")) and program is None:
-        lines += f"proxy-trunks {trunks}\n"
     path = folder / f"{name}.conf"
     path.write_text(lines + conf)
     proxy = Server(name, [*prefix, program or space.binary("sentinel", HOLDFAST), path, "--proxy"], folder, port, password, **popen)
@@ -164,6 +161,7 @@ class LinkCutter(ThreadedServer):
         self.node_port, self.plan, self.was_cut = node_port, None, False
         self.deaf = False  # The bytes that the node sends on links are dropped.
         self.passes_notices = True  # False: connections for PROXY WATCH are closed.
+        self.passes_trunks = True  # False: PROXY TRUNK is refused, so each client gets its own connection.
         self.narrow = False  # True: the node's socket fills up early, as on a slow network.
         self._open, self._hidden, self._cutting = set(), set(), threading.Lock()
         super().__init__()
@@ -198,7 +196,11 @@ class LinkCutter(ThreadedServer):
             self.deaf = False
 
     def serve(self, connection):
-        is_link = connection.recv(100, socket.MSG_PEEK) != encode("PROXY WATCH")
+        first = connection.recv(100, socket.MSG_PEEK)
+        if first == encode("PROXY TRUNK 1") and not self.passes_trunks:
+            connection.recv(len(first))
+            return connection.sendall(b"-ERR unknown subcommand\r\n")
+        is_link = first != encode("PROXY WATCH")
         if not is_link and not self.passes_notices:
             return
         with socket.socket() as node, selectors.DefaultSelector() as selector:

@@ -14,13 +14,14 @@ USERS = f"user app on >{PASSWORD} ~* &* +@all\n"
 class Site:
     """A primary behind a LinkCutter, its replicas, and a proxy."""
 
-    def __init__(self, space, request, conf="", replicas=1, proxy_conf=""):
+    def __init__(self, space, request, conf="", replicas=1, proxy_conf="", trunks=True):
         self.space, self.conf = space, NO_FILES + USERS + conf
         self.primary = space.node("primary", self.conf)
         self.replicas = []
         for _ in range(replicas):
             self.add_replica()
         self.cutter = LinkCutter(self.primary.port)
+        self.cutter.passes_trunks = trunks
         self.sentinel = ScriptedSentinel(self.cutter.port)
         request.addfinalizer(self.cutter.close)
         request.addfinalizer(self.sentinel.close)

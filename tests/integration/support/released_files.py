@@ -79,8 +79,7 @@ def fill(client):
         client.xgroup_create("emptied", "group", "$", mkstream=True)
         client.set("gone", 1)
         client.delete("gone")
-        if client.module_list():  # Versions up to 0.4.0 have neither type.
-            fill_documents_and_filters(client.execute_command)
+        fill_documents_and_filters(client.execute_command)
 
 
 def fill_documents_and_filters(call):

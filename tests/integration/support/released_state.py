@@ -33,7 +33,8 @@ def make_receipt(space: Workspace, name: str) -> list[str]:
         cutter = ends.enter_context(contextlib.closing(LinkCutter(node.port)))
         sentinel = ends.enter_context(contextlib.closing(ScriptedSentinel(cutter.port)))
         recorder = ends.enter_context(contextlib.closing(ResumeRecorder()))
-        proxy = start_proxy(space, sentinel, "proxy-trunks 0\n", name=f"proxy-{name}")  # The recorder knows no trunks.
+        cutter.passes_trunks = False  # The recorder knows no trunks.
+        proxy = start_proxy(space, sentinel, name=f"proxy-{name}")
         ends.callback(proxy.kill)
         client, direct = ends.enter_context(PlainClient(proxy.port)), ends.enter_context(PlainClient(node.port))
         client("SET", "key", UNDELIVERED)

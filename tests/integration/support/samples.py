@@ -7,9 +7,7 @@ from harness import ROOT
 sys.path.append(str(ROOT / "deploy/demo.d"))
 from recommended_files import NO_HTTP, NO_PASSWORDS, config, settings  # noqa: E402
 
-__all__ = ["NEWER_OPTIONS", "NO_HTTP", "NO_PASSWORDS", "config", "on_hosts", "on_loopback", "settings"]
-
-NEWER_OPTIONS = ("replicate-settings", "http-password-file")  # The previous release refuses to start with these.
+__all__ = ["NO_HTTP", "NO_PASSWORDS", "config", "on_hosts", "on_loopback", "settings"]
 
 
 def on_hosts(role: str, addresses: list[str]) -> str:

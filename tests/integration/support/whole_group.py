@@ -20,7 +20,6 @@ from deployments import FILLER, NODE, PORTS, Instance, JoinedDeployment, Setup, 
 from differential import Bare
 from harness import ROOT, SLOW, Server, Workspace, poll
 from hosts import Host
-from releases import PREVIOUS
 
 PASSWORD = "whole-password"
 PROXY_PORT = 6380  # The next two ports are for TLS and HTTP.
@@ -84,15 +83,6 @@ class SecuredInstance(Instance):
 
     def regenerate(self, text: str | None = None) -> None:
         super().regenerate((text or self.template) + self.access.conf(self.role))
-
-    def start(self, *options: object) -> None:
-        """Comments out the options that the previous release would refuse while it runs, as the steps for a rollback say."""
-        mark = "# newer: "
-        text = self.conf.read_text().replace(mark, "")
-        if self.programs == PREVIOUS:
-            text = re.sub(rf"(?m)^(?=({'|'.join([*samples.NEWER_OPTIONS, *samples.NO_HTTP])}) )", mark, text)
-        self.conf.write_text(text)
-        super().start(*options)
 
     def insist(self, *words: object) -> object:
         """Skips CONFIG REWRITE. Events use it to undo what a failover has saved, but with state-dir that is nothing."""

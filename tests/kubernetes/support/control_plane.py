@@ -24,7 +24,7 @@ API = f"https://{MACHINE}:6443"
 # Both domains have the same names. The second is behind a cache of 30 s, as in most clusters.
 DIRECT_DOMAIN, CACHED_DOMAIN = "cluster.local", "cached.local"
 REPOSITORY, REDIS_IMAGE, PAUSE_IMAGE = "registry.example.com/holdfast", "localhost/redis:bed", "localhost/pause:bed"
-PREVIOUS_TAG, V0_4_TAG = "previous", "0.4.0"
+PREVIOUS_TAG = "previous"
 SERVERS = ("holdfast-node", "holdfast-sentinel")
 # The guide's commands and the backups use these.
 TOOLS = ("redis-cli", "date", "find", "grep", "ls", "mktemp", "mv", "rclone", "rm", "sed", "sh", "sleep", "sort", "sync", "tail", "tar",
@@ -131,14 +131,13 @@ def _start_runtime():
             tag = json.load(archive.extractfile("manifest.json"))[0]["RepoTags"][0]
         _ctr("images", "tag", "--force", tag if "/" in tag else f"docker.io/library/{tag}", name)
     else:
-        programs = [*(BIN / program for program in (*SERVERS, "holdfast")), ROOT / "deploy/backup/holdfast-backup",
-                    *(f"/usr/bin/{tool}" for tool in TOOLS)]
+        programs = [*(BIN / program for program in (*SERVERS, "holdfast")), *(f"/usr/bin/{tool}" for tool in TOOLS)]
         _ctr("images", "import", "-", stdin=image_of(name, programs))
-    for tag, variable in ((PREVIOUS_TAG, "HOLDFAST_PREVIOUS_BIN"), (V0_4_TAG, "HOLDFAST_0_4_BIN")):
-        if directory := os.environ.get(variable):
-            _ctr("images", "import", "-", stdin=image_of(f"{REPOSITORY}:{tag}", [f"{directory}/{server}" for server in SERVERS]))
-        else:
-            _ctr("images", "tag", name, f"{REPOSITORY}:{tag}")
+    previous = f"{REPOSITORY}:{PREVIOUS_TAG}"
+    if directory := os.environ.get("HOLDFAST_PREVIOUS_BIN"):
+        _ctr("images", "import", "-", stdin=image_of(previous, [f"{directory}/{server}" for server in SERVERS]))
+    else:
+        _ctr("images", "tag", name, previous)
 
 
 def _start_kubelet():

@@ -100,6 +100,11 @@ TEST_F(LoaderTest, SaysThatAnUnknownOptionMayBeDeletedUnlessItLooksMisspelt) {
   EXPECT_FALSE(mistake("requirepas secret").contains("delete"));
 }
 
+TEST_F(LoaderTest, SaysToDeleteTheLineOfADeletedOption) {
+  for (const char* line : {"proxy-trunks 0", "site-merge-version 1"})
+    EXPECT_TRUE(mistake(line).ends_with("no longer has this option; delete the line")) << mistake(line);
+}
+
 TEST_F(LoaderTest, ShowsALineWithAWrongSignUnlessItHoldsASecret) {
   const LoadReport report = load_text("port=6379\nrequirepass=secret\nmasterauth: secret\n");
   ASSERT_EQ(report.errors.size(), 3u);

@@ -101,21 +101,6 @@ TEST(ReplicaHandshake, RecognizesTheServerOfAPartialResync) {
   EXPECT_EQ(inferred({"+OK"}), std::nullopt);
 }
 
-TEST(ReplicaHandshake, RecognizesAHoldfastWithoutJsonAndBloomFilters) {
-  const auto is_outdated = [](std::string_view version_reply, const std::string& dialects = "") {
-    ReplicaHandshake handshake({.listening_port = 6380});
-    handshake.start();
-    for (const std::string_view reply : {"+PONG", "+OK", "+OK"}) handshake.line(reply);
-    handshake.line(version_reply);
-    return handshake.line("+FULLRESYNC " + std::string(40, 'b') + " 41" + dialects).outdated_source;
-  };
-  EXPECT_TRUE(is_outdated("+OK"));
-  EXPECT_TRUE(is_outdated("-ERR Unrecognized REPLCONF option: process"));
-  EXPECT_FALSE(is_outdated("+OK", " 41:common"));
-  EXPECT_FALSE(is_outdated("-ERR Unrecognized REPLCONF option: version"));
-  EXPECT_FALSE(is_outdated("-ERR Unrecognized REPLCONF option: plain-port"));
-}
-
 TEST(ReplicaHandshake, ReadsTheDialectsThatHoldfastReports) {
   const std::string id(40, 'b');
   for (const std::string& reply : {"+CONTINUE " + id, "+FULLRESYNC " + id + " 41"}) {

@@ -39,10 +39,16 @@ TEST(ReplicaTable, AnObserverIsInNoCountOfReplicas) {
   EXPECT_EQ(table.acked_synced(10), 0u);
   EXPECT_EQ(table.good(kStart, Seconds(10)), 0u);
   EXPECT_TRUE(table.rows(kStart).empty());
-  EXPECT_FALSE(table.any_needs_replies());
   online(table, 2, 10).open_slots = true;
   EXPECT_TRUE(table.open_slot_readers().all);
   EXPECT_EQ(table.silent(kStart + Seconds(61), Seconds(60)), (std::vector<uint64_t>{1, 2}));
+}
+
+TEST(ReplicaTable, OnlyAHoldfastThatDoesNotReadSettingsIsOutdated) {
+  EXPECT_TRUE(AttachedReplica{.holdfast = true}.is_outdated());
+  EXPECT_TRUE(AttachedReplica{.copy = RunId()}.is_outdated());
+  EXPECT_FALSE((AttachedReplica{.holdfast = true, .reads_settings = true}.is_outdated()));
+  EXPECT_FALSE(AttachedReplica{.valkey = true}.is_outdated());
 }
 
 TEST(FullSyncScheduler, OnlyReplicasThatKeepDataDecideTheDelay) {

@@ -85,7 +85,7 @@ TEST_F(JoinedMemberTest, HoldsAgainstAFollowerAtThePrimarysAddress) {
   restart();
   Identity source = source_at(kSavedOffset).identity.value_or(Identity());
   source.name = "group";
-  EXPECT_TRUE(accepts({source})) << "a primary of version 0.4.0 has no entries either";
+  EXPECT_TRUE(accepts({source})) << "a primary without group-members has no entries either";
   source.role = Identity::Role::replica;
   EXPECT_FALSE(accepts({source}));
 }
@@ -174,11 +174,28 @@ TEST_F(JoinedMemberTest, OffersItsVoteToNoCopy) {
     ReplicaHandshake handshake({.greeting = role_.strict().greeting(), .judge = &role_.source_judge()});
     std::string sent = handshake.start().send;
     for (const std::string_view reply : {"+PONG", "+OK", "+OK", "+OK"}) sent += handshake.line(reply).send;
-    sent += handshake.line("+MEMBER " + text_of(source)).send;
+    sent += handshake.line("+MEMBER " + text_of(source) + ";release=0.7.0").send;
     return sent.contains("voter");
   };
   EXPECT_FALSE(is_offered_to(2));
   EXPECT_TRUE(is_offered_to(1));
+}
+
+TEST_F(JoinedMemberTest, RefusesAPrimaryFromBeforeThePreviousRelease) {
+  config_.strict = true;
+  restart();
+  const auto step_after = [this](std::string_view reply_to_backup) {
+    const Identity source{.run = id_of('9'), .group = kGroup, .name = "group", .joined = true};
+    ReplicaHandshake handshake({.greeting = role_.strict().greeting(), .judge = &role_.source_judge()});
+    handshake.start();
+    for (const std::string_view reply : {"+PONG", "+OK", "+OK", "+OK"}) handshake.line(reply);
+    EXPECT_TRUE(handshake.line("+MEMBER " + text_of(source)).send.contains("backup"));
+    return handshake.line(reply_to_backup);
+  };
+  EXPECT_TRUE(step_after("-ERR REPLCONF BACKUP expects OK, FAILED or NONE").send.contains("voter"));
+  const HandshakeStep refused = step_after("-ERR Unrecognized REPLCONF option: backup");
+  ASSERT_EQ(refused.verdict, HandshakeStep::Verdict::failed);
+  EXPECT_TRUE(refused.notices.back().text.contains("upgrade the whole group to 0.6.0 first"));
 }
 
 TEST_F(JoinedMemberTest, InheritsItsSentinelsEntriesIfItHasNone) {
@@ -188,7 +205,7 @@ TEST_F(JoinedMemberTest, InheritsItsSentinelsEntriesIfItHasNone) {
   restart();
   EXPECT_TRUE(parse_identity(text_of(role_.identity())).value_or(Identity()).inherits);
   list("10.0.0.1:6379");
-  EXPECT_EQ(role_.identity().entries, MemberEntries{1}) << "a sentinel of version 0.4.0 sends none";
+  EXPECT_EQ(role_.identity().entries, MemberEntries{1}) << "an order without entries changes nothing";
   list("10.0.0.1:6379 2/3");
   list("-");  // a sentinel with older DNS answers takes it for a follower
   EXPECT_EQ(saved_state().value_or(MemberState()).inherited_entries, (MemberEntries{2, 3}));

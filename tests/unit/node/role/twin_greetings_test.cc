@@ -71,12 +71,6 @@ TEST_F(TwinGreetings, ACopyDoesNotStandInForAnOwnerThatIsDisconnected) {
   EXPECT_THAT(role_.info(), HasSubstr("strict_twins_refused:0\r\n")) << "it may simply have moved";
 }
 
-TEST_F(TwinGreetings, AnOlderVersionMayMoveButNotRunTwice) {
-  EXPECT_THAT(greet(std::nullopt, {2, "away"}), StartsWith("TWIN"));
-  role_.strict().connection_closed(1);
-  EXPECT_THAT(greet(std::nullopt, {3, "away"}), StartsWith("VOTER"));
-}
-
 TEST_F(TwinGreetings, ACopyOfThePrimaryIsRefused) {
   EXPECT_THAT(role_.strict().greeted({role_.strict().copy(), 1, id_of('2')}, {2, "away"}).text, StartsWith("TWIN"));
 }

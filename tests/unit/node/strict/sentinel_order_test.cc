@@ -41,12 +41,12 @@ TEST(SentinelOrder, ReadsEachForm) {
 TEST(SentinelOrder, AnyOrderMayEndWithItsGroupAndGeneration) {
   const std::string scope = " IN " + id('9').str() + " 5";
   const auto fence = std::get<FenceOrder>(*parse("SLAVEOF FENCE 7 " + kSentinel + " DRAIN" + scope));
-  EXPECT_TRUE(fence.drain && fence.scope.given);
+  EXPECT_TRUE(fence.drain);
   EXPECT_EQ(fence.scope.group, id('9'));
   EXPECT_EQ(fence.scope.generation, 5u);
   EXPECT_EQ(std::get<FollowOrder>(*parse("SLAVEOF 10.0.0.1 6379 7 IN - 0")).scope.group, std::nullopt);
   EXPECT_TRUE(parse("SLAVEOF NO ONE 7 " + kSentinel + " 6:100 " + kFirstRecord + scope));
-  EXPECT_FALSE(std::get<RecordNews>(*parse("SLAVEOF RECORD 7 3 " + kSentinel)).scope.given);
+  EXPECT_EQ(std::get<RecordNews>(*parse("SLAVEOF RECORD 7 3 " + kSentinel)).scope.generation, 0u);
   for (const char* wrong : {" IN x 5", " IN - x", " IN - 8", " IN -", " IN - 5 IN - 5"}) {
     EXPECT_FALSE(parse("SLAVEOF FENCE 7 " + kSentinel + wrong)) << wrong;
   }

@@ -115,19 +115,18 @@ TEST_F(VoterListTest, IsUnguardedWhileMostKeepersAreSilent) {
   begin({kSelf, kA, kB});
   const auto pass = [&](Seconds time, const std::vector<RunId>& reporting) {
     for (Seconds passed{0}; passed < time; ++passed) {
-      for (const RunId& keeper : reporting) list_->keeper_heard(keeper, true, now_);
+      for (const RunId& keeper : reporting) list_->keeper_heard(keeper, now_);
       for (const RunId& voter : {kA, kB}) ack(voter, 100);
       look(Seconds(1));
     }
     return list_->state();
   };
-  EXPECT_EQ(pass(Seconds(20), {}), State::on) << "older sentinels do not repeat their reports";
+  EXPECT_EQ(pass(Seconds(20), {}), State::on) << "no keeper has reported yet";
   EXPECT_EQ(pass(Seconds(20), {kKeepers[0], kKeepers[1]}), State::on);
   EXPECT_EQ(pass(Seconds(8), {kKeepers[0], id('d'), id('e')}), State::on);
   EXPECT_EQ(pass(Seconds(2), {kKeepers[0], id('d'), id('e')}), State::unguarded);
   EXPECT_EQ(list_->missing(), Missing::keepers);
-  list_->keeper_heard(kKeepers[2], false, now_);
-  EXPECT_EQ(pass(Seconds(20), {kKeepers[0]}), State::on);
+  EXPECT_EQ(pass(Seconds(20), {kKeepers[0], kKeepers[2]}), State::on);
 }
 
 TEST_F(VoterListTest, AnIdlePrimaryNoticesAPartition) {

@@ -112,7 +112,7 @@ TEST_F(AdmissionRules, ACopyAtADeadMembersAddressDoesNotAdmitTheOriginalsThatItR
   original.listing.reset();
   own.nodes = {host('1'), host('2'), host('3')};
   original.nodes = {host('1'), host('7'), host('8')};
-  EXPECT_EQ(admitted(), "") << "the original runs version 0.4.0";
+  EXPECT_EQ(admitted(), "") << "the original has no group-name yet";
 }
 
 TEST_F(AdmissionRules, EachIdHasOneProcess) {

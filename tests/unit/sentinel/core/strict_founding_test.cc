@@ -12,23 +12,8 @@ using testing::Contains;
 using testing::HasSubstr;
 using testing::Not;
 
-RunId keeper_id_for(char sentinel) {
-  SeededRandom random(static_cast<uint64_t>(sentinel));
-  return new_keeper_id(id(sentinel), random);
-}
-
-// All nodes and peers are of this version.
-struct UpgradedGroup : StrictHarness {
-  explicit UpgradedGroup(PersistentState state = strict_state(), bool begun = true)
-      : StrictHarness(std::move(state), begun) {
-    for (auto& [address, node] : nodes) node.generation = 0;
-    if (begun) nodes[kPrimary].last_records = {kRecord, kRecord};
-    for (const auto& [address, digit] : {std::pair(kPeer1, 'b'), std::pair(kPeer2, 'c')}) {
-      keepers[address].id = begun ? id(digit) : keeper_id_for(digit);
-      keepers[address].sees_down = false;
-    }
-    tell();
-  }
+struct FoundingGroup : StrictHarness {
+  using StrictHarness::StrictHarness;
 
   void peers_lose_their_files() {
     keepers[kPeer1] = {.sees_down = false, .id = keeper_id_for('b')};
@@ -54,18 +39,18 @@ struct UpgradedGroup : StrictHarness {
 // --- The first record
 
 TEST(FirstRecord, NamesOnlyTheReplicasThatHaveThePrimarysData) {
-  UpgradedGroup group(StrictHarness::plain_state(), false);
+  FoundingGroup group(StrictHarness::plain_state(), false);
   group.server(kReplica2).link_up = false;
   group.nodes[kReplica2].position.offset = 0;
   group.tell();
   group.begin();
   ASSERT_TRUE(group.run_until([&] { return group.primary_epoch() > 0; }, 3s));
   EXPECT_EQ(group.nodes[kPrimary].record->voters, (std::vector{id('1'), id('2')}));
-  EXPECT_TRUE(text_of(*group.nodes[kPrimary].record).starts_with("1:")) << "older versions can read it";
+  EXPECT_TRUE(text_of(*group.nodes[kPrimary].record).starts_with("1:")) << "it is of generation 0";
 }
 
 TEST(FirstRecord, OutranksAnyGenerationThatAnAbsentMemberMayRemember) {
-  UpgradedGroup group(StrictHarness::plain_state(), false);
+  FoundingGroup group(StrictHarness::plain_state(), false);
   group.server(kReplica2).refuses = true;
   group.begin();
   ASSERT_TRUE(group.run_until([&] { return group.primary_epoch() > 0; }, 10s));
@@ -76,7 +61,7 @@ TEST(FirstRecord, ReplacesThatOfAFailoverDuringWhichTheModeWasSwitchedOffAndOn) 
   PersistentState state = StrictHarness::strict_state();
   state.primaries[0].record = record_of(5, 0, kVoters, kKeepers);
   state.primaries[0].leader_epoch = state.current_epoch = Epoch{5};
-  UpgradedGroup group(state, false);
+  FoundingGroup group(state, false);
   char digit = '6';
   for (auto& [address, node] : group.nodes) node.copy = id(digit++);
   group.nodes[kPrimary].final_epoch = 4;
@@ -87,7 +72,7 @@ TEST(FirstRecord, ReplacesThatOfAFailoverDuringWhichTheModeWasSwitchedOffAndOn) 
 }
 
 TEST(FirstRecord, LetsAReplicaReceiveTheLastWritesBeforeItIsFenced) {
-  UpgradedGroup group(StrictHarness::plain_state(), false);
+  FoundingGroup group(StrictHarness::plain_state(), false);
   group.nodes[kPrimary].position.offset = 1100;
   group.tell();
   group.start();
@@ -101,7 +86,7 @@ TEST(FirstRecord, LetsAReplicaReceiveTheLastWritesBeforeItIsFenced) {
 }
 
 TEST(FirstRecord, WaitsForASyncedReplicaIfThePrimaryHasNoAof) {
-  UpgradedGroup group(StrictHarness::plain_state(), false);
+  FoundingGroup group(StrictHarness::plain_state(), false);
   for (const Endpoint& replica : {kReplica1, kReplica2}) group.server(replica).link_up = false;
   group.begin();
   group.run_for(10s);
@@ -112,9 +97,9 @@ TEST(FirstRecord, WaitsForASyncedReplicaIfThePrimaryHasNoAof) {
 }
 
 TEST(FirstRecord, IsNotMadeAroundAnEmptyPrimaryWhoseReplicasHavePromisedAnEpoch) {
-  UpgradedGroup group(StrictHarness::plain_state());
+  FoundingGroup group(StrictHarness::plain_state());
   group.peers_lose_their_files();
-  group.nodes[kPrimary] = {.copy = id('8'), .state = "starting", .promised = 4, .generation = 0};
+  group.nodes[kPrimary] = {.copy = id('8'), .state = "starting", .promised = 4};
   group.tell();
   group.begin();
   group.run_for(20s);
@@ -127,13 +112,12 @@ TEST(FirstRecord, IsNotMadeAroundAnEmptyPrimaryWhoseReplicasHavePromisedAnEpoch)
 }
 
 TEST(FirstRecord, FollowsAFinalEpochEvenIfTheModeWasNeverSeenOff) {
-  UpgradedGroup group;
+  FoundingGroup group;
   group.begin();
   group.peers_lose_their_files();
-  group.nodes[kPrimary] = {
-      .copy = id('7'), .state = "starting", .position = {0, 1000}, .generation = 0, .final_epoch = 4};
-  group.nodes[kReplica1] = {.copy = id('8'), .position = {0, 1000}, .generation = 0};
-  group.nodes[kReplica2] = {.copy = id('9'), .position = {0, 1000}, .generation = 0};
+  group.nodes[kPrimary] = {.copy = id('7'), .state = "starting", .position = {0, 1000}, .final_epoch = 4};
+  group.nodes[kReplica1] = {.copy = id('8'), .position = {0, 1000}};
+  group.nodes[kReplica2] = {.copy = id('9'), .position = {0, 1000}};
   group.tell();
   ASSERT_TRUE(group.run_until([&] { return group.primary_epoch() > 4; }, 5s));
   EXPECT_TRUE(group.noticed("-strict-record"));
@@ -141,7 +125,7 @@ TEST(FirstRecord, FollowsAFinalEpochEvenIfTheModeWasNeverSeenOff) {
 }
 
 TEST(EndOfStrictMode, IsNotInferredFromKeepersWithoutARecord) {
-  UpgradedGroup group;
+  FoundingGroup group;
   group.begin();
   group.peers_lose_their_files();
   group.kill(kPrimary);
@@ -159,7 +143,7 @@ TEST(EndOfStrictMode, IsNotInferredFromKeepersWithoutARecord) {
 // --- Keeper IDs
 
 TEST(KeeperId, ASentinelWithoutItsFilesDoesNotActAsTheKeeperThatItWas) {
-  UpgradedGroup group(StrictHarness::plain_state());  // the record names its `sentinel myid`
+  FoundingGroup group(StrictHarness::plain_state());  // the record names its `sentinel myid`
   group.begin();
   group.run_for(2s);
   const BallotAnswer answer = group.ask({.address = kPrimary, .asks_record = true});
@@ -179,12 +163,12 @@ TEST(KeeperId, SurvivesARestartWithTheRecord) {
   PersistentState state = StrictHarness::strict_state();
   const RunId keeper = keeper_id_for('a');
   state.primaries[0].record->keepers = {keeper};
-  UpgradedGroup group(state);
+  FoundingGroup group(state);
   EXPECT_EQ(group.ask({.address = kPrimary, .asks_record = true}).keeper, keeper.str());
 }
 
 TEST(KeeperId, AKeeperThatResetHasDroppedLeavesTheRecord) {
-  UpgradedGroup group;
+  FoundingGroup group;
   group.begin();
   group.kill(kPeer2);
   group.run_for(10s);
@@ -195,7 +179,7 @@ TEST(KeeperId, AKeeperThatResetHasDroppedLeavesTheRecord) {
   EXPECT_THAT(group.orders, Contains(HasSubstr("FORGET " + id('c').str())));
 }
 
-void remove_and_monitor(UpgradedGroup& group) {
+void remove_and_monitor(FoundingGroup& group) {
   group.perform(group.core.remove("mymaster", group.now).actions);
   group.perform(group.core.monitor("mymaster", kPrimary.host, "6379", "2", group.now).actions);
   const std::string settings[] = {"down-after-milliseconds", "1000"};
@@ -206,7 +190,7 @@ void remove_and_monitor(UpgradedGroup& group) {
 }
 
 TEST(KeeperId, SurvivesRemoveAndMonitor) {
-  UpgradedGroup group;
+  FoundingGroup group;
   group.begin();
   remove_and_monitor(group);
   EXPECT_EQ(group.saved_state->primaries[0].record, kRecord);
@@ -218,7 +202,7 @@ TEST(KeeperId, SurvivesRemoveAndMonitor) {
 TEST(KeeperId, KeepsItsPromiseAcrossRemoveAndMonitor) {
   PersistentState state = StrictHarness::strict_state();
   state.primaries[0].leader_epoch = state.current_epoch = Epoch{5};
-  UpgradedGroup group(state);
+  FoundingGroup group(state);
   group.start();
   group.nodes[kPrimary].record->version = 3;
   group.tell();
@@ -227,10 +211,10 @@ TEST(KeeperId, KeepsItsPromiseAcrossRemoveAndMonitor) {
 }
 
 TEST(KeeperId, IsNotResumedForANewGroupWithTheSameNameAndAddresses) {
-  UpgradedGroup group;
+  FoundingGroup group;
   group.begin();
   char digit = '6';
-  for (auto& [address, node] : group.nodes) node = {.copy = id(digit++), .position = {0, 1000}, .generation = 0};
+  for (auto& [address, node] : group.nodes) node = {.copy = id(digit++), .position = {0, 1000}};
   group.nodes[kPrimary].state = "starting";
   group.peers_lose_their_files();
   group.tell();
@@ -244,7 +228,7 @@ TEST(KeeperId, IsNotResumedForANewGroupWithTheSameNameAndAddresses) {
 TEST(Rebuild, BeginsAsSoonAsEveryKeeperHasAReplacement) {
   PersistentState state = StrictHarness::plain_state();
   state.primaries[0].sentinels.clear();
-  UpgradedGroup group(state);
+  FoundingGroup group(state);
   group.peers_lose_their_files();
   GroupRecord next = record_of(4, 3, kVoters, {id('d'), id('e'), id('f'), keeper_id_for('b')});
   std::ranges::sort(next.keepers);
@@ -259,7 +243,7 @@ TEST(Rebuild, BeginsAsSoonAsEveryKeeperHasAReplacement) {
 }
 
 TEST(Rebuild, FencesEveryVoterAndStartsAGeneration) {
-  UpgradedGroup group;
+  FoundingGroup group;
   group.begin();
   group.peers_lose_their_files();
   ASSERT_TRUE(group.run_until([&] { return group.primary_epoch() > 4; }, 5s));
@@ -274,7 +258,7 @@ TEST(Rebuild, FencesEveryVoterAndStartsAGeneration) {
 }
 
 TEST(Rebuild, SentinelsWithoutFilesLearnTheRecordFromAFencedPrimary) {
-  UpgradedGroup group(StrictHarness::plain_state());
+  FoundingGroup group(StrictHarness::plain_state());
   group.peers_lose_their_files();
   group.nodes[kPrimary].state = "fenced";
   group.nodes[kPrimary].record.reset();
@@ -285,7 +269,7 @@ TEST(Rebuild, SentinelsWithoutFilesLearnTheRecordFromAFencedPrimary) {
 }
 
 TEST(Rebuild, AlsoNeedsAVoterThatOnlyTheRecordInForceNames) {
-  UpgradedGroup group;
+  FoundingGroup group;
   group.begin();
   group.peers_lose_their_files();
   group.kill(kReplica2);
@@ -304,7 +288,7 @@ TEST(Rebuild, AlsoNeedsAVoterThatOnlyTheRecordInForceNames) {
 TEST(Rebuild, ReplacesTheKeepersOfAPublishedRecordThatThisSentinelCannotSave) {
   PersistentState state = StrictHarness::strict_state();
   state.primaries[0].leader_epoch = state.current_epoch = Epoch{5};
-  UpgradedGroup group(state);
+  FoundingGroup group(state);
   const GroupRecord next = record_of(4, 3, kVoters, {id('a'), id('b'), id('c'), id('d')});
   group.nodes[kPrimary].record = group.nodes[kPrimary].last_records->published = next;
   group.keepers[kPeer1].record = next;
@@ -316,7 +300,7 @@ TEST(Rebuild, ReplacesTheKeepersOfAPublishedRecordThatThisSentinelCannotSave) {
 }
 
 TEST(Rebuild, DoesNotReplaceKeepersThatAreMerelyUnreachable) {
-  UpgradedGroup group;
+  FoundingGroup group;
   group.begin();
   for (const Endpoint& peer : {kPeer1, kPeer2}) group.kill(peer);
   group.run_for(20s);
@@ -325,19 +309,8 @@ TEST(Rebuild, DoesNotReplaceKeepersThatAreMerelyUnreachable) {
   EXPECT_EQ(group.core.view("mymaster", group.now)->strict->keepers_up, 1u);
 }
 
-TEST(Rebuild, WaitsWhileAVoterIsOfAnOlderVersion) {
-  UpgradedGroup group;
-  group.nodes[kReplica2].generation.reset();
-  group.tell();
-  group.begin();
-  group.peers_lose_their_files();
-  group.run_for(20s);
-  EXPECT_FALSE(group.noticed("+try-failover"));
-  EXPECT_THAT(group.quorum(), HasSubstr("older version"));
-}
-
 TEST(AcceptLoss, NeedsNoneOfTheOldKeepersAndAdmitsOnlyNodesInSync) {
-  UpgradedGroup group;
+  FoundingGroup group;
   group.begin();
   group.peers_lose_their_files();
   group.nodes[kReplica1].position.offset = 900;
@@ -354,9 +327,9 @@ TEST(AcceptLoss, NeedsNoneOfTheOldKeepersAndAdmitsOnlyNodesInSync) {
 // --- What is outside the record
 
 TEST(AcceptLoss, MayNameTheConfiguredPrimaryAlthoughItHasBecomeAReplica) {
-  UpgradedGroup group(StrictHarness::plain_state());
+  FoundingGroup group(StrictHarness::plain_state());
   group.peers_lose_their_files();
-  group.nodes[kPrimary] = {.copy = id('1'), .promised = 4, .position = {4, 1000}, .generation = 0};
+  group.nodes[kPrimary] = {.copy = id('1'), .promised = 4, .position = {4, 1000}};
   group.server(kPrimary).is_primary = false;
   group.server(kPrimary).follows = {"10.0.0.9", 6379};
   group.tell();
@@ -367,7 +340,7 @@ TEST(AcceptLoss, MayNameTheConfiguredPrimaryAlthoughItHasBecomeAReplica) {
 }
 
 TEST(StrictHello, CannotNameAPrimaryOutsideTheRecord) {
-  UpgradedGroup group;
+  FoundingGroup group;
   group.server(kPeer2).answer = [](const Request&) { return Reply::error("ERR wrong number of arguments"); };
   group.begin();
   group.hear_hello(kPeer2, 'c', {"10.0.0.9", 6379}, 9);
@@ -377,7 +350,7 @@ TEST(StrictHello, CannotNameAPrimaryOutsideTheRecord) {
 }
 
 TEST(StrictFullDisk, AVoterWhoseDiskIsFullIsFencedAndFollows) {
-  UpgradedGroup group;
+  FoundingGroup group;
   group.begin();
   group.server(kReplica1).ping = Reply::error("MISCONF Errors writing to the AOF file: No space left on device");
   group.server(kReplica1).refuses_hellos = true;

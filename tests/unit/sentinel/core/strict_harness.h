@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "sentinel/core/rules/keeper_id.h"
 #include "tests/unit/sentinel/core/harness.h"
 
 namespace holdfast::sentinel::test {
@@ -19,8 +20,8 @@ struct StrictNode {
   uint64_t promised = 0;
   holdfast::DataPosition position{};
   std::optional<GroupRecord> record{};
-  std::optional<RunId> leader{};         // who has fenced it
-  std::optional<uint64_t> generation{};  // empty: an older version
+  std::optional<RunId> leader{};  // who has fenced it
+  uint64_t generation = 0;
   std::optional<LastRecords> last_records{};
   uint64_t final_epoch = 0;
   std::string identity{};  // more lines of its INFO
@@ -30,7 +31,7 @@ struct StrictNode {
                        "\r\nstrict_votes:" + (votes ? "1" : "0") + "\r\nstrict_promised:" + std::to_string(promised) +
                        "\r\nstrict_position:" + text_of(position) + "\r\n";
     if (record) text += "strict_record:" + text_of(*record) + "\r\n";
-    if (generation) text += "strict_generation:" + std::to_string(*generation) + "\r\n";
+    text += "strict_generation:" + std::to_string(generation) + "\r\n";
     if (last_records) text += "strict_last_records:" + text_of(*last_records) + "\r\n";
     if (final_epoch > 0) text += "final_strict_epoch:" + std::to_string(final_epoch) + "\r\n";
     return text + identity;
@@ -42,8 +43,8 @@ struct Keeper {
   std::optional<GroupRecord> record{};
   uint64_t promised = 0;
   bool sees_down = true;
-  bool refuses = false;       // to vote or to save
-  std::optional<RunId> id{};  // its keeper ID; empty: an older version
+  bool refuses = false;  // to vote or to save
+  RunId id{};            // its keeper ID
 
   Reply answer(const Request& request) {
     const uint64_t epoch = request.epoch.value;
@@ -58,10 +59,15 @@ struct Keeper {
     std::vector<Reply> elements{Reply::number(sees_down ? 1 : 0), Reply::bulk(leader),
                                 Reply::number(static_cast<int64_t>(promised))};
     if (request.strict) elements.push_back(Reply::bulk(record ? text_of(*record) : ""));
-    if (request.strict && id) elements.push_back(Reply::bulk(id->str()));
+    if (request.strict) elements.push_back(Reply::bulk(id.str()));
     return Reply::array(std::move(elements));
   }
 };
+
+inline RunId keeper_id_for(char sentinel) {
+  SeededRandom random(static_cast<uint64_t>(sentinel));
+  return new_keeper_id(id(sentinel), random);
+}
 
 inline GroupRecord record_of(uint64_t epoch, uint64_t version, std::vector<RunId> voters, std::vector<RunId> keepers) {
   return {.epoch = epoch, .version = version, .voters = std::move(voters), .keepers = std::move(keepers)};
@@ -85,8 +91,10 @@ struct StrictHarness : Harness {
     }
     nodes[kPrimary].state = begun ? "on" : "starting";
     if (begun) nodes[kPrimary].record = kRecord;
-    for (const Endpoint& address : {kPeer1, kPeer2}) {
-      if (begun) keepers[address] = {.record = kRecord, .promised = 4, .sees_down = false};
+    if (begun) nodes[kPrimary].last_records = {kRecord, kRecord};
+    for (const auto& [address, digit] : {std::pair(kPeer1, 'b'), std::pair(kPeer2, 'c')}) {
+      keepers[address] = {.sees_down = false, .id = keeper_id_for(digit)};
+      if (begun) keepers[address] = {.record = kRecord, .promised = 4, .sees_down = false, .id = id(digit)};
       server(address).answer = [this, address](const Request& request) { return keepers[address].answer(request); };
     }
     tell();
@@ -121,7 +129,7 @@ struct StrictHarness : Harness {
 
   std::map<Endpoint, StrictNode> nodes;
   std::map<Endpoint, Keeper> keepers;
-  std::vector<std::string> orders;  // as the nodes got them: "10.0.0.2 FENCE 5"
+  std::vector<std::string> orders;  // as the nodes got them, without repeated reports: "10.0.0.2 FENCE 5 ..."
 
  private:
   void script(const Endpoint& address) {
@@ -136,14 +144,16 @@ struct StrictHarness : Harness {
     const bool in_transaction = request.kind == Request::Kind::change_role;
     std::string order = address.host;
     for (size_t i = 1; i < words[in_transaction ? 1 : 0].size(); ++i) order += " " + words[in_transaction ? 1 : 0][i];
-    orders.push_back(order);
+    // A keeper repeats its report as a sign of life.
+    if (request.kind != Request::Kind::report_record || std::exchange(last_report_, order) != order)
+      orders.push_back(order);
     const Reply stale = Reply::error("STALEEPOCH " + std::to_string(node.promised) + " This node obeys no lower epoch");
     if (request.kind == Request::Kind::report_record) return {{Reply::status("OK")}};
     if (request.kind == Request::Kind::drain) return {{Reply::status("DRAINING " + text_of(node.position))}};
     if (request.kind == Request::Kind::fence) {
       const bool again = terms.epoch.value == node.promised && node.state == "fenced" && node.leader == terms.sentinel;
       if (terms.epoch.value <= node.promised && !again) return {{stale}};
-      if (terms.scope) node.generation = terms.scope->generation;
+      node.generation = terms.scope.generation;
       node.promised = terms.epoch.value;
       node.state = "fenced";
       node.leader = terms.sentinel;
@@ -166,7 +176,7 @@ struct StrictHarness : Harness {
         result = stale;
       } else {
         node.record = parse_group_record(terms.record);
-        if (node.generation) node.last_records = {*node.record, *node.record};
+        node.last_records = {*node.record, *node.record};
         node.position = {terms.epoch.value, node.position.offset + 30};
         node.state = "on";
         target.is_primary = true;
@@ -187,6 +197,8 @@ struct StrictHarness : Harness {
     replies.push_back(target.is_primary ? Reply::array({Reply::bulk("master")}) : Reply::array({Reply::bulk("slave")}));
     return replies;
   }
+
+  std::string last_report_;
 };
 
 }  // namespace holdfast::sentinel::test

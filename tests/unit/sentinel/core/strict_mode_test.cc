@@ -216,7 +216,7 @@ TEST(StrictRecord, APublishedRecordIsSavedThenReported) {
     break;
   }
   EXPECT_EQ(harness.saved_state->primaries[0].record, next);
-  EXPECT_EQ(harness.orders, std::vector<std::string>{"10.0.0.1 RECORD 4 3 " + id('a').str()});
+  EXPECT_EQ(harness.orders, std::vector<std::string>{"10.0.0.1 RECORD 4 3 " + id('a').str() + " IN - 0"});
   harness.run_for(5s);
   EXPECT_EQ(harness.orders.size(), 1u);
 }
@@ -247,7 +247,7 @@ TEST(StrictRecord, APromiseForbidsToSaveOneOfALowerEpoch) {
   harness.nodes[kPrimary].record = record_of(4, 3, {id('1'), id('2')}, kKeepers);
   harness.tell();
   ASSERT_TRUE(harness.run_until([&] { return has(harness.orders, "RECORD"); }, 2s));
-  EXPECT_EQ(harness.orders[0], "10.0.0.1 RECORD 4 3 " + id('a').str() + " 6");
+  EXPECT_EQ(harness.orders[0], "10.0.0.1 RECORD 4 3 " + id('a').str() + " 6 IN - 0");
   EXPECT_EQ(harness.saved_state->primaries[0].record, kRecord);
 }
 
@@ -318,6 +318,7 @@ TEST(StrictRecord, ASentinelThatWasReplacedAtItsAddressIsKeeperNoMore) {
   StrictHarness harness;
   harness.begin();
   harness.orders.clear();
+  harness.keepers[kPeer2] = {.sees_down = false, .id = keeper_id_for('d')};
   const std::string hello = "10.0.1.2,26379," + id('d').str() + ",4,mymaster,10.0.0.1,6379,4";
   harness.perform(harness.core.hello_published(hello, harness.now));
   harness.run_for(2s);
@@ -376,11 +377,24 @@ TEST(StrictMode, DoesNotBeginWithARedisSentinelAndSaysWhichItIs) {
   EXPECT_TRUE(harness.run_until([&] { return harness.current() != kPrimary; }, 5s));
 }
 
+TEST(StrictMode, DoesNotBeginWithASentinelThatReportsNoKeeperId) {
+  StrictBeginning harness;
+  harness.server(kPeer2).answer = [&](const Request& request) {
+    Reply reply = harness.keepers[kPeer2].answer(request);
+    if (request.strict) reply.elements.pop_back();
+    return reply;
+  };
+  harness.begin();
+  harness.run_for(10s);
+  EXPECT_EQ(harness.nodes[kPrimary].state, "starting");
+  EXPECT_TRUE(harness.core.check_quorum("mymaster").error().text.contains("before 0.6.0. Upgrade it"));
+}
+
 TEST(StrictMode, EndsWhereItIsSwitchedOffAtThePrimary) {
   StrictHarness harness;
   harness.begin();
   harness.nodes.erase(kPrimary);
-  harness.server(kPrimary).more.clear();
+  harness.server(kPrimary).more = "final_strict_epoch:4\r\n";
   harness.run_for(2s);
   EXPECT_TRUE(harness.noticed("-strict-record"));
   EXPECT_EQ(harness.saved_state->primaries[0].record, std::nullopt);
@@ -391,8 +405,9 @@ TEST(StrictMode, MayBeSwitchedOffAsSoonAsItHasBegun) {
   StrictBeginning harness;
   harness.begin();
   harness.run_until([&] { return harness.noticed("+strict-record"); }, 3s);
-  harness.nodes.erase(kPrimary);  // before any INFO has shown it as the primary of an epoch
-  harness.server(kPrimary).more.clear();
+  // No INFO has shown it as the primary of an epoch yet.
+  harness.server(kPrimary).more = "final_strict_epoch:" + std::to_string(harness.nodes[kPrimary].promised) + "\r\n";
+  harness.nodes.erase(kPrimary);
   harness.run_for(3s);
   EXPECT_TRUE(harness.noticed("-strict-record"));
   EXPECT_FALSE(harness.noticed("+switch-master"));
