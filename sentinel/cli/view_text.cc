@@ -134,11 +134,14 @@ std::string one_group_text(const Json& group, const StatusView& view) {
          details_text(group, view) + proxies_text(group, view) + changes_text(group, view);
 }
 
-// Returns the summary of one group among many, and the causes of its members' problems.
+// Returns the summary of one group among many, and its members' problems with their next steps.
 std::string trouble_text(const Json& group, const StatusView& view) {
   std::string text = wrapped(text_at(group, "name") + ": " + text_at(group, "summary"), 0, 2, view.width);
   for (const Json& member : group.at("members")) {
-    for (const Json& problem : member.at("problems")) text += wrapped(text_at(problem, "cause"), 2, 2, view.width);
+    for (const Json& problem : member.at("problems")) {
+      const std::string step = text_at(problem, "next_step");
+      text += wrapped(text_at(problem, "cause") + (step.empty() ? "" : " " + step), 2, 2, view.width);
+    }
   }
   return text;
 }

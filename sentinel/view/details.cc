@@ -41,7 +41,9 @@ void add_strict_mode(Sentences& sentences, const StrictView& strict, const Group
 
 void add_verdicts(Sentences& sentences, const MonitoredPrimaryFacts& group, const GroupStatus& status) {
   const bool can_elect = group.quorum_reachable && (!group.strict || group.strict->missing.empty());
-  for (const CandidateVerdict& candidate : group.candidates) {
+  std::vector<CandidateVerdict> candidates = group.candidates;  // The other verdicts refer to the chosen replica.
+  std::ranges::stable_partition(candidates, [](const CandidateVerdict& each) { return each.verdict == "chosen"; });
+  for (const CandidateVerdict& candidate : candidates) {
     const std::string verdict = candidate.verdict == "chosen" && !can_elect ? "suitable" : candidate.verdict;
     std::string text = fmt::format("{} {}", status.name_at(candidate.address), verdict_phrase(verdict));
     if (verdict == "chosen" && status.health != Health::down) text = "If the primary failed now, " + text;

@@ -41,6 +41,7 @@ std::string text_of(const SampleGroup& group) { return view_text(document_of({gr
 TEST(ViewText, SaysWhichReplicaWouldTakeOverAndWhatTheSentinelsReach) {
   SampleGroup group;
   group.strict->copies_of_write = 2;
+  std::ranges::reverse(group.candidates);
   group.instance(group.sentinel_at(2)).sees = {{group.node_at(1), true}, {group.node_at(3), false}};
   EXPECT_THAT(text_of(group), HasSubstr("\nEvery acknowledged write is on 2 nodes.\n"
                                         "If the primary failed now, db2 would take over.\n"
@@ -143,6 +144,7 @@ TEST(ViewText, ManyGroupsHaveALineEachWithTheWorstFirst) {
   EXPECT_THAT(text, HasSubstr("\nbroken  down     db1      2.0 KB\nshop    healthy  db1      -\n"));
   EXPECT_THAT(text,
               HasSubstr("\nbroken: The primary db1 takes no writes: it does not respond.\n  db1 (10.0.0.1) does not"));
+  EXPECT_THAT(text, HasSubstr("does not reply on port 6379. Check that db1 is the right host"));
   EXPECT_THAT(view_text(document_of({}), {}), HasSubstr("no groups"));
 }
 
