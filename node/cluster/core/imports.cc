@@ -23,7 +23,7 @@ void note_replicas(Shared& s) {
     if (peer.member->primary == s.table.myself().id) {
       s.imports->replicas.insert(id);
     } else if (peer.member->primary) {
-      s.imports->replicas.erase(id);
+      s.imports->has_lost_replica |= s.imports->replicas.erase(id) > 0;
     }
   }
 }
@@ -46,6 +46,26 @@ bool succeeds(const Shared& s, const Member& claimant, const SlotSet& won) {
   return s.peers.at(claimant.id).followed == s.table.myself().id || !(won - imports.slots).empty();
 }
 
+// Another shard can get an older slot of this node from its successor, but also from an operator. Assuming a successor
+// would then give the imported slots back to their sources, so the replicas are asked whether they still follow this node.
+void judge_unexpected_loss(Step& step) {
+  const Shared& s = step.s;
+  Imports& imports = *step.s.imports;
+  if (!imports.lost_slot_at) return;
+  const bool all_follow = std::ranges::all_of(imports.replicas, [&](const NodeId& id) {
+    const auto peer = s.peers.find(id);
+    return peer != s.peers.end() && peer->second.confirmed >= imports.lost_slot_at;
+  });
+  if (!all_follow && !imports.has_lost_replica && !step.due(*imports.lost_slot_at + quarantine(s))) return;
+  if (!all_follow || imports.has_lost_replica) imports.place = Place::maybe_lost;
+  imports.lost_slot_at.reset();
+  step.look_again();
+}
+
+void ping_replicas(Shared& s) {
+  for (auto& [id, peer] : s.peers) peer.ping_now |= s.imports->replicas.contains(id);
+}
+
 Place judge_place(const Shared& s) {
   const Imports& imports = *s.imports;
   const auto leads = [&](const NodeId& id) {
@@ -53,6 +73,7 @@ Place judge_place(const Shared& s) {
     return member != nullptr && s.is_voter(*member);
   };
   if (imports.place == Place::maybe_lost || std::ranges::any_of(imports.replicas, leads)) return Place::maybe_lost;
+  if (imports.lost_slot_at) return Place::unsure;
   if (s.health.reached_since && imports.place == Place::held) return Place::held;
   // Whoever has replaced it has taken its older slots too, and a node that is in place has heard of that.
   if ((s.table.myself().slots - imports.slots).empty()) return Place::maybe_lost;
@@ -64,7 +85,7 @@ void note_rival(Step& step, const Member& claimant, uint64_t epoch) {
   std::optional<Imports::Rival>& rival = s.imports->rival;
   if (!rival) {
     rival = {.id = claimant.id, .epoch = epoch, .since = step.now};
-    for (auto& [id, peer] : s.peers) peer.ping_now |= s.imports->replicas.contains(id);
+    ping_replicas(s);
   } else if (rival->epoch < epoch) {
     rival = {.id = claimant.id, .epoch = epoch, .since = rival->since};
   }
@@ -148,7 +169,11 @@ void keep_imports(Step& step, const Member& claimant, uint64_t epoch, Heard hear
     imports.place = Place::maybe_lost;
     return;
   }
-  if (!(staying - imports.slots).empty()) imports.place = Place::maybe_lost;
+  if (!(staying - imports.slots).empty() && imports.place != Place::maybe_lost) {
+    imports.place = Place::unsure;
+    imports.lost_slot_at = step.now;
+    ping_replicas(s);
+  }
   Peer& peer = s.peers.at(claimant.id);
   const bool is_believed = imports.place == Place::maybe_lost || imports.known_on.contains(peer.link);
   const SlotSet contested = mine & imports.slots, defended = is_believed ? SlotSet() : contested & staying;
@@ -191,6 +216,7 @@ void watch_imports(Step& step) {
   end_the_minute(step);
   if (!s.imports) return;
   note_replicas(s);
+  judge_unexpected_loss(step);
   const Place place = judge_place(s);
   if (place == Place::held) s.postponed.clear();  // the rival is outbid
   if (std::exchange(s.imports->place, place) != place) step.look_again();

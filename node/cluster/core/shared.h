@@ -106,6 +106,9 @@ struct Imports {
   std::optional<Rival> rival{};       // has the epoch to win some, and is neither outbid nor believed yet
   std::set<NodeId> heirs{};           // may inherit an earlier import of the same slots from their shard's primary
   unsigned outbid = 0;                // so many rivals, since the last one
+
+  std::optional<Instant> lost_slot_at{};  // An older slot has gone to another shard, and the replicas are being asked.
+  bool has_lost_replica = false;          // One follows another node now, and may have been a successor in between.
 };
 
 // The replication of open slots (open_slots.h).

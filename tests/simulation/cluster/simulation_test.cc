@@ -228,7 +228,7 @@ TEST(ClusterSimulation, APartitionDuringAnElectionDoesNotCreateTwoMajorities) {
 }
 
 TEST(ClusterSimulation, ASlotThatMovesThroughAPartitionedPrimaryKeepsItsKeys) {
-  for (const uint64_t first : {27421, 28154}) {
+  for (const uint64_t first : {27421, 28154, 5000824}) {
     run_seeds({first, 1}, [](uint64_t seed, bool traced) { return World(seed, nullptr, traced).run_resharded(); });
   }
 }
