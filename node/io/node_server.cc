@@ -117,6 +117,7 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
   process_.attach(node_, persistence_, replication_.role());
   replication_host_.attach(node_, persistence_, snapshots_);
   replication_host_.on_primary_change([this](const auto& primary) { config_.primary_changed(primary); });
+  replication_host_.on_save_role([this] { config_.save_role(); });
   replication_host_.on_identity_change([this] {
     links_.history_changed();
     if (awaits_resync_) process_.run_soon([this] { check_resync(); });

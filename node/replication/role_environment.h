@@ -39,6 +39,8 @@ class RoleHost {
   virtual void role_changed(bool replica) = 0;  // updates the server log's role letter, blocked clients and expiry
   // Notes the primary that this node follows, if any, for CONFIG GET and CONFIG REWRITE.
   virtual void primary_changed(const std::optional<Endpoint>& primary) = 0;
+  // Makes the next start follow that primary too, as a sentinel's CONFIG REWRITE does.
+  virtual void save_role() {}
   // Writes the new replication ID and offset to the AOF, so that a restart finds them.
   virtual void identity_changed(const Replication::SavedPosition& position) = 0;
   // Begins a new stream from the primary, with this database selected and no transaction open.

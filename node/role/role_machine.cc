@@ -550,7 +550,9 @@ void RoleMachine::consider_step_down(const Hello& hello, bool names_us) {
     env_.warning("Stepping down: {}, and that node confirms that it was promoted from this node's data.", announcement);
     step_down_.forget();
     if (auto done = follow(RoleCause::step_down, *successor); !done)
-      env_.warning("Not stepping down: {}", done.error().text);
+      return env_.warning("Not stepping down: {}", done.error().text);
+    // The sentinels now find a replica and send it no CONFIG REWRITE, so it would restart as a second primary.
+    env_.host.save_role();
   });
 }
 

@@ -129,6 +129,11 @@ Result<> ConfigDriver::rewrite(config::RewriteScope scope) {
   return saved;
 }
 
+// With state-dir, primary_changed() has saved the role already.
+void ConfigDriver::save_role() {
+  if (options_.state_dir.empty() && !config_file_.empty()) postponed_ = config::RewriteScope::changed;
+}
+
 void ConfigDriver::finish_postponed_rewrite() {
   if (postponed_) (void)write_files(*postponed_);  // logs its outcome
 }

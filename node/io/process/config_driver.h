@@ -35,6 +35,7 @@ class ConfigDriver final : public ConfigControl {
   // With state-dir, sets `replicaof` to the role that the previous process had.
   void recall_role();
   void primary_changed(const std::optional<Endpoint>& primary);  // none: the node is a primary
+  void save_role();                 // rewrites the config file as soon as the disk responds
   void finish_postponed_rewrite();  // a sentinel's CONFIG REWRITE that arrived while the disk stalled
   void retry_postponed_rewrite();   // Call this periodically while the disk responds.
 

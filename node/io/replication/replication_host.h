@@ -37,6 +37,7 @@ class ReplicationHostDriver final : public ReplicationHost {
   void on_primary_change(std::function<void(const std::optional<Endpoint>&)> callback) {
     on_primary_change_ = std::move(callback);
   }
+  void on_save_role(std::function<void()> callback) { on_save_role_ = std::move(callback); }
 
   void begin_primary_stream(int db) override;
   void primary_connected(int descriptor) override;
@@ -91,6 +92,7 @@ class ReplicationHostDriver final : public ReplicationHost {
 
   void role_changed(bool replica) override;
   void primary_changed(const std::optional<Endpoint>& primary) override { on_primary_change_(primary); }
+  void save_role() override { on_save_role_(); }
   void identity_changed(const Replication::SavedPosition& position) override;
   void start_site(bool complete) override;
   void stop_site() override;
@@ -117,6 +119,7 @@ class ReplicationHostDriver final : public ReplicationHost {
   std::function<void(bool synced)> on_ping_or_sync_;
   std::function<void(bool)> on_role_change_, on_site_start_;
   std::function<void(const std::optional<Endpoint>&)> on_primary_change_;
+  std::function<void()> on_save_role_;
   std::function<void()> load_;  // to be begun
   uint64_t load_number_ = 0;    // tells the present load from one that was given up while a dump was written for it
   bool loads_payload_ = false;

@@ -72,6 +72,18 @@ def test_steps_down_at_the_first_hello(space, tmp_path, conf, password, tls):
 
 
 @pytest.mark.ours
+def test_a_node_that_has_stepped_down_restarts_as_a_replica(space):
+    """The sentinels find a replica, so they never send it CONFIG REWRITE."""
+    primary, replica, hellos = pair(space)
+    promote(replica)
+    hellos.say(replica.port, 4)
+    poll(lambda: "CONFIG REWRITE executed" in primary.log(), 15, "it has saved its role")
+    primary.kill()
+    restarted = space.node("primary", port=primary.port)
+    poll(lambda: follows(restarted, replica), 20, "it follows its successor again")
+
+
+@pytest.mark.ours
 def test_stays_what_it_is_when_nothing_confirms(space):
     primary, replica, hellos = pair(space, PLAIN + "enable-debug-command yes\n")
     bystander = space.node("bystander", PLAIN)
