@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/base/text.h"
+#include "tests/simulation/kit/excuses.h"
 #include "tests/simulation/sentinel/sentinel_process.h"
 
 namespace holdfast::simulation {
@@ -218,7 +219,7 @@ void Invariants::ordered(const SentinelProcess& process, const std::string& prim
 }
 
 void Invariants::promoted(size_t sentinel, const std::string& primary, const DataNode& node) {
-  if (!node.foreign || !knew_lineage_[{sentinel, primary}]) return;
+  if (!node.foreign || (!knew_lineage_[{sentinel, primary}] && excuse("leader_knows_no_lineage"))) return;
   fail_(fmt::format("sentinel {} promotes {}, whose data is of a foreign lineage", sentinel, node.address.host));
 }
 

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "tests/simulation/kit/excuses.h"
+
 namespace holdfast::simulation {
 
 namespace {
@@ -151,6 +153,7 @@ void World::tick_replication() {
             [this](size_t a, size_t b) { return network().connected(a, b); });
   for (const DataNode& node : nodes_) {  // what others copied, as their conf files told them, is the group's now
     if (!node.foreign || !node.link_up) continue;
+    excuse("redis_copies_foreign_data");
     for (DataNode& other : nodes_) {
       if (other.group == node.group) other.foreign = false;
     }

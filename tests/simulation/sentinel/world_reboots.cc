@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "tests/simulation/kit/excuses.h"
 #include "tests/simulation/sentinel/world.h"
 
 namespace holdfast::simulation {
@@ -54,7 +55,7 @@ Outcome World::run_reboots() {
     for (size_t i = 0; i < nodes_.size(); ++i) {
       DataNode& node = nodes_[i];
       // A primary with an older dump takes back from its replicas what it lacks, which is not simulated.
-      if (!node.is_primary && chance(0.3)) restore_dump(node, dumps[i]);
+      if (!(node.is_primary && excuse("primary_keeps_its_last_dump")) && chance(0.3)) restore_dump(node, dumps[i]);
       // Half the time that a replica which lacks data waits.
       const Nanos delay = &node == &old ? between(0, 1000) : between(0, shape_.failover_timeout.count());
       events().after(delay, [this, &node] { restart_node(node); });
@@ -62,8 +63,9 @@ Outcome World::run_reboots() {
     run_for(shape_.failover_timeout);
     if (!wait_for_agreement(kSettled)) break;
     const auto& kept = static_cast<DataNode&>(*process_at(*sentinels_[0]->core().primary_address("g0"))).log;
-    for (size_t i = 0; i < safe && !failed(); ++i) {
+    for (size_t i = 0; i < acknowledged_.size() && !failed(); ++i) {
       if (std::ranges::binary_search(kept, acknowledged_[i])) continue;
+      if (i >= safe && excuse("write_of_the_last_moments")) continue;
       fail("write {} of {} is lost, though a node had kept it", acknowledged_[i], acknowledged_.size());
     }
     acknowledged_ = kept;  // what was lost of the last moments is not looked for again
