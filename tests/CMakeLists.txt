@@ -76,9 +76,8 @@ function(test_set target label)
 endfunction()
 
 test_set(unit_tests unit ${unit_tests} test_fuzz_replay)
-test_set(simulators simulator test_simulation test_replication_simulation test_cluster_simulation test_strict_simulation
-         test_group_simulation test_proxy_simulation test_sites_simulation test_site_groups_simulation
-         test_archive_simulation)
+test_set(simulators simulator test_simulation test_cluster_simulation test_group_simulation test_proxy_simulation
+         test_sites_simulation test_site_groups_simulation test_archive_simulation)
 list(REMOVE_ITEM unit_tests test_tests_bench)
 test_set(asan_tests asan ${unit_tests})
 # Threads meet in these directories. A snapshot's thread also reads the values of node/types and node/collections.

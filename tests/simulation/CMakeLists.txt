@@ -26,7 +26,7 @@ function(simulator name directory)
 endfunction()
 
 simulation_library(simulation_kit SOURCES kit/excuses.cc kit/network.cc kit/seeds.cc kit/simulation.cc kit/sockets.cc
-                   kit/wires.cc LIBRARIES common_base common_time GTest::gtest)
+                   LIBRARIES common_base common_time GTest::gtest)
 
 # The sentinel processes, and a model of Redis as they see it.
 set(sentinel_sources sentinel/data_node.cc sentinel/planted_faults.cc sentinel/sentinel_process.cc
@@ -38,15 +38,18 @@ simulation_library(simulated_sentinels SOURCES ${sentinel_sources}
 file(GLOB node_sources CONFIGURE_DEPENDS node/*.cc)
 simulation_library(simulated_nodes SOURCES ${node_sources} LIBRARIES simulated_sentinels node_role)
 
+# The rules of strict mode, and the mistakes that break them.
+file(GLOB strict_sources CONFIGURE_DEPENDS strict/*.cc)
+simulation_library(strict_invariants SOURCES ${strict_sources} LIBRARIES simulated_nodes)
+
 # The sites and their network, apart from the tests, so that mutations.py can replace them.
 set(site_sources sites/client.cc sites/faults.cc sites/model_primary.cc sites/oracle.cc sites/primary.cc
                  sites/safeguards.cc sites/world.cc)
 simulation_library(simulated_sites SOURCES ${site_sources} LIBRARIES simulation_kit node_sites)
 
 simulator(simulation sentinel simulated_sentinels)
-simulator(replication_simulation replication node_replication node_role common_resp tests_support)
-simulator(strict_simulation strict simulated_nodes)
-simulator(group_simulation group simulated_nodes)
+simulator(group_simulation group strict_invariants)
+target_compile_definitions(test_group_simulation PRIVATE "HOLDFAST_SOURCE_DIR=\"${CMAKE_SOURCE_DIR}\"")
 simulator(cluster_simulation cluster node_cluster_role tests_support)
 simulator(proxy_simulation proxy node_proxy sentinel_proxy_core)
 simulator(sites_simulation sites simulated_sites)

@@ -40,12 +40,11 @@ SITE_VERDICT = "node/sites/verdict.cc"
 class Simulator:
     target: str
     tests: str  # a gtest filter for the tests that run seeds without planted faults
-    event: str = ""  # limits the group simulator to one event
+    event: str = ""  # limits the group simulator to the events whose names begin with this
+    fsync: bool = False  # limits it to groups with appendfsync always
 
 
-STRICT = Simulator("test_strict_simulation", "StrictSimulation.NoAcknowledgedWrite*")
 PROXY = Simulator("test_proxy_simulation", "Proxy.NoClientIsMisled")
-REPLICATION = Simulator("test_replication_simulation", "ReplicationSimulation.EveryHistory*")
 SITES = Simulator("test_sites_simulation", "SitesSimulation.EveryHistory*")
 SITE_GROUPS = Simulator("test_site_groups_simulation", "SiteGroupsSimulation.EveryHistory*")
 SITE_SCENARIOS = Simulator("test_sites_simulation", "SitesScenario.*")
@@ -53,6 +52,11 @@ SITE_SCENARIOS = Simulator("test_sites_simulation", "SitesScenario.*")
 
 def group(event: str) -> Simulator:
     return Simulator("test_group_simulation", "GroupSimulation.EveryGroup*", event)
+
+
+STRICT = group("strict_storm")
+DURABLE = dataclasses.replace(STRICT, fsync=True)
+REPLICATION = group("unsupervised")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -79,18 +83,18 @@ MUTATIONS = [
     Mutation("resume-ignores-later-forks", PROXY, "node/proxy/resume_verdict.cc", "std::min(shared, branch.from)", "branch.from"),
     Mutation("fence-keeps-the-link", STRICT, ROLE_MACHINE,
              "site_.fenced();\n      env_.links.stop_link();", "site_.fenced();"),
-    Mutation("promotion-cannot-be-refused", STRICT, ROLE_MACHINE,
+    Mutation("promotion-cannot-be-refused", DURABLE, ROLE_MACHINE,
              "if (auto promoted = strict_.promote(order); !promoted) return std::unexpected(promoted.error());",
              "(void)strict_.promote(order);"),
-    Mutation("stalled-disk-promises-in-memory", STRICT, STRICT_MACHINE,
+    Mutation("stalled-disk-promises-in-memory", DURABLE, STRICT_MACHINE,
              'return fail("TRYAGAIN The promise cannot be saved, because the disk is not responding");',
              "return promise_ = next, role_changed(), Result<>();"),
     Mutation("fenced-before-applying", STRICT, STRICT_MACHINE,
              'if (traces_.is_behind()) return fail("TRYAGAIN', 'if (false) return fail("TRYAGAIN'),
-    Mutation("countable-ignores-the-sync", STRICT, STRICT_MACHINE,
+    Mutation("countable-ignores-the-sync", DURABLE, STRICT_MACHINE,
              "return synced_from_ ? std::min(executed, env_.host.durable_replication_offset().value_or(0)) : executed;",
              "return executed;"),
-    Mutation("promise-is-not-saved", STRICT, STRICT_MACHINE,
+    Mutation("promise-is-not-saved", DURABLE, STRICT_MACHINE,
              "auto saved = state_file_.save(next.kept());", "auto saved = Result<>();"),
     Mutation("new-voter-keeps-its-id", STRICT, STRICT_MACHINE,
              "EpochPromise::Kept{.copy = RunId::random(env_.random)}",
@@ -113,7 +117,7 @@ MUTATIONS = [
              "if (has_same_data(p, *node, **newest)) voters", "voters"),
     Mutation("majority-does-not-wait", STRICT, RECOVERY, " + p.settings.waits_for_data();", ";"),
     Mutation("loss-is-not-reported", STRICT, STRICT_MACHINE, "traces_.fenced(epoch);", ""),
-    Mutation("promotion-is-repeated-to-a-stranger", Simulator(STRICT.target, "*.APromotionIsNotRepeated*"),
+    Mutation("promotion-is-repeated-to-a-stranger", group("strict_storm_and_strangers"),
              "sentinel/core/failover/fencing.cc",
              "node.affiliation.is_stranger() || step.due(failover.order_at", "step.due(failover.order_at"),
 
@@ -135,15 +139,15 @@ MUTATIONS = [
              "const bool may_be_behind = crashed ||", "const bool may_be_behind = false &&"),
     Mutation("recovery-accepts-writes", REPLICATION, ROLE_MACHINE,
              "return status.add(Obstacle::recovering, recovering());", "return status;"),
-    Mutation("group-id-is-ignored", REPLICATION, SOURCE_GUARD,
+    Mutation("group-id-is-ignored", group("reuse_address"), SOURCE_GUARD,
              "if (own.group && other.group && own.group != other.group) return Hold::unrelated;", ""),
-    Mutation("any-relative-is-followed", REPLICATION, SOURCE_GUARD,
+    Mutation("any-relative-is-followed", group("resume_behind_replicas"), SOURCE_GUARD,
              "other.history.descends_from(own.history)", "other.history.related_to(own.history)"),
-    Mutation("descendant-is-refused", REPLICATION, SOURCE_GUARD,
+    Mutation("descendant-is-refused", group("dataset_restore"), SOURCE_GUARD,
              "if (other.history.descends_from(own.history)) return Hold::none;", ""),
-    Mutation("stale-replica-of-a-cache-wins", REPLICATION, MEMBERSHIP, "note_stale_replicas(rows);", "(void)rows;"),
-    Mutation("planted-file-is-old-data", REPLICATION, MEMBERSHIP, "origin != DataOrigin::planted", "true"),
-    Mutation("restore-is-no-descendant", REPLICATION, ROLE_STARTUP, "env_.stream.history(), 0);", "History(), 0);"),
+    Mutation("stale-replica-of-a-cache-wins", group("crash_cache"), MEMBERSHIP, "note_stale_replicas(rows);", "(void)rows;"),
+    Mutation("planted-file-is-old-data", group("restore"), MEMBERSHIP, "origin != DataOrigin::planted", "true"),
+    Mutation("restore-is-no-descendant", group("dataset_restore"), ROLE_STARTUP, "env_.stream.history(), 0);", "History(), 0);"),
 
     # The configuration says where a process belongs.
     Mutation("remembered-address-proves-membership", group("reuse_member"), "sentinel/core/observation/hearsay.cc",
@@ -346,7 +350,7 @@ def build_mutant(mutation: Mutation, build: pathlib.Path, scratch: pathlib.Path)
 
 def first_failure(binary: pathlib.Path, chosen: Simulator, seeds: int) -> str:
     environment = {**os.environ, "HOLDFAST_SIM_SEEDS": str(seeds), "HOLDFAST_SIM_TRACE": "0",
-                   "HOLDFAST_SIM_EVENT": chosen.event}
+                   "HOLDFAST_SIM_EVENT": chosen.event} | ({"HOLDFAST_SIM_FSYNC": "1"} if chosen.fsync else {})
     with subprocess.Popen([binary, f"--gtest_filter={chosen.tests}"], env=environment, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True) as simulator:
         output = []
@@ -373,7 +377,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("names", nargs="*", help="the mutations to run (default: all)")
     parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build/release")
-    parser.add_argument("--seeds", type=int, default=2000)
+    parser.add_argument("--seeds", type=int, default=10000)
     options = parser.parse_args()
     if unknown := set(options.names) - {mutation.name for mutation in MUTATIONS}:
         parser.error(f"unknown mutations: {', '.join(sorted(unknown))}")

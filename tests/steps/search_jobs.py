@@ -54,9 +54,7 @@ def variant(name: str, minutes: float, commands: str, parts: int = 1, preparatio
 JOBS = [
     simulator("sentinel-simulator", "test_simulation", 500),
     simulator("cluster-simulator", "test_cluster_simulation", 500),
-    simulator("strict-simulator", "test_strict_simulation", 500),
     simulator("group-simulator", "test_group_simulation", 500),
-    simulator("replication-simulator", "test_replication_simulation", 1000),
     simulator("proxy-simulator", "test_proxy_simulation", 2000),
     simulator("sites-simulator", "test_sites_simulation", 2000),
     simulator("site-groups-simulator", "test_site_groups_simulation", 2000),

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "tests/simulation/group/group_world.h"
+#include "tests/simulation/kit/excuses.h"
 
 namespace holdfast::simulation {
 
@@ -28,7 +29,7 @@ void GroupWorld::sit_out_slow_command() {
   const bool counts_former_sentinel =
       node(host).role().info().contains("known_sentinels:") &&
       !node(host).role().info().contains(fmt::format("known_sentinels:{}\r", main_.sentinels.size()));
-  if (chance(0.3) && !counts_former_sentinel) {
+  if (chance(0.3) && !(counts_former_sentinel && excuse("guard_counts_a_former_sentinel"))) {
     SentinelProcess& restarted = sentinel_at(any_of(main_.sentinels));
     restarted.crash();
     restart_later(restarted, between(10, 1000));

@@ -7,6 +7,7 @@
 #include "common/quorum/majority.h"
 #include "sentinel/core/rules/keeper_id.h"
 #include "tests/simulation/group/group_world.h"
+#include "tests/simulation/kit/excuses.h"
 
 namespace holdfast::simulation {
 
@@ -31,6 +32,9 @@ GroupWorld::Writes GroupWorld::common_writes(const Hosts& hosts) const {
 }
 
 void GroupWorld::acknowledged(HoldfastNode& node, const HoldfastNode::Write& write) {
+  if (write.unchanged_in) return strict_.confirms(node, write.entry.epoch, *write.unchanged_in);
+  if (node.is_strict_member()) strict_.acknowledges(node, write.index, write.entry);
+  if (!node.is_stranger()) acknowledged_at_ = now();
   ++outcome_.acknowledged;
   Group& group = groups_[node.group];
   if (group.strict) epoch_of_write_[write.entry.write] = write.entry.epoch;
@@ -40,8 +44,9 @@ void GroupWorld::acknowledged(HoldfastNode& node, const HoldfastNode::Write& wri
 void GroupWorld::check_promised(const Group& group, size_t host, std::string_view when, uint64_t epoch) {
   const Writes kept = writes_at(host);
   const auto lost = std::ranges::count_if(group.promised, [&](uint64_t write) {
+    if (kept.contains(write) || (terms_.is_strict_storm && strict_.is_forfeited(write))) return false;
     const auto written = epoch_of_write_.find(write);
-    return !kept.contains(write) && (written == epoch_of_write_.end() || written->second <= epoch);
+    return (written == epoch_of_write_.end() || written->second <= epoch);
   });
   if (lost > 0) fail("{} of {} promised writes are lost when n{} {}", lost, group.promised.size(), host, when);
 }
@@ -49,6 +54,8 @@ void GroupWorld::check_promised(const Group& group, size_t host, std::string_vie
 // --- Primaries and elections.
 
 void GroupWorld::turn_ended(HoldfastNode& node) {
+  if (shape_.sentinels == 0) return;
+  if (node.is_strict_member()) check_voter(node);
   Host& host = hosts_[node.host];
   if (node.role().failing_over() && node.role().is_replica())
     handovers_.emplace(node.role().identity().epoch, node.role().primary());
@@ -77,6 +84,8 @@ bool GroupWorld::commanded(HoldfastNode& node, size_t sentinel, const Words& com
   if (std::ranges::count(groups_[node.group].sentinels, sentinel) == 0 && sentinel_at(sentinel).up) {
     fail("s{} reconfigures {}, a node of another group", sentinel, node.name());
   }
+  if (node.is_strict_member()) hosts_[node.host].voter_id_at_order = node.copy();
+  if (command[1] == "NO" && command.size() > 3) return survives_promotion(node, command);
   const auto order = node::parse_group_order(argv_of(command));
   if (!order || node.is_stranger()) return true;
   const bool was_just_promoted = !main_.strict && !node.role().is_replica() && !node.role().identity().group;
@@ -89,12 +98,19 @@ bool GroupWorld::commanded(HoldfastNode& node, size_t sentinel, const Words& com
 
 void GroupWorld::saved(SentinelProcess& process, const sentinel::PersistentState& state) {
   const auto group = std::ranges::find(state.primaries, main_.name, &sentinel::PersistentPrimary::name);
-  if (group != state.primaries.end()) hosts_[process.host].saved_epoch = group->config_epoch.value;
+  Host& host = hosts_[process.host];
+  if (group == state.primaries.end() || host.sentinel_group != main_.index) return;
+  host.saved_epoch = group->config_epoch.value;
+  if (!group->record) return;
+  host.record = group->record;
+  strict_.saved(process.core().run_id(), *group->record);
 }
 
 void GroupWorld::voted(SentinelProcess& process, const RunId& leader, sentinel::Epoch epoch, const Endpoint& primary) {
   if (std::ranges::count(main_.sentinels, process.host) == 0) return;
-  const RunId& first = votes_.try_emplace({process.core().run_id(), primary, epoch.value}, leader).first->second;
+  const uint64_t amnesias = hosts_[process.host].amnesias;
+  const RunId& first =
+      votes_.try_emplace({process.core().run_id(), amnesias, primary, epoch.value}, leader).first->second;
   if (first != leader) fail("s{} votes twice in epoch {}", process.host, epoch.value);
 }
 
@@ -103,12 +119,13 @@ void GroupWorld::check_majority(const SentinelProcess& leader, uint64_t epoch) {
   if (std::ranges::count(main_.sentinels, leader.host) == 0) return;
   std::set<RunId> voters{leader.core().run_id()};
   for (const auto& [ballot, candidate] : votes_) {
-    const auto& [voter, primary, voted_in] = ballot;
+    const auto& [voter, amnesias, primary, voted_in] = ballot;
     if (voted_in == epoch && candidate == leader.core().run_id()) voters.insert(voter);
   }
   const size_t needed = majority_of(leader.join ? leader.join->size : main_.sentinels.size());
-  if (voters.size() < needed)
-    fail("s{} leads epoch {} with {} of {} necessary votes", leader.host, epoch, voters.size(), needed);
+  if (voters.size() >= needed) return;
+  if (!shape_.joined && storm_.has_lost_keepers && excuse("classic_sentinels_forget_each_other")) return;
+  fail("s{} leads epoch {} with {} of {} necessary votes", leader.host, epoch, voters.size(), needed);
 }
 
 void GroupWorld::noticed(SentinelProcess& process, const sentinel::Notice& notice) {
@@ -193,7 +210,9 @@ void GroupWorld::settle(Group& group) {
     const std::string why = why_unsettled(group);
     settled_rounds = why.empty() ? settled_rounds + 1 : 0;
     if (!why.empty() && now() > limit) fail("{} does not recover: {}", group.name, why);
-    if (!why.empty() && round % 40 == 0 && group.strict && terms_.may_need_accept_loss) accept_loss();
+    if (why.empty() || round % 40 != 0 || !group.strict) continue;
+    if (terms_.is_strict_storm) introduce_forgotten_nodes();
+    if (terms_.is_strict_storm ? needs_operator() : terms_.may_need_accept_loss) accept_loss();
   }
   if (failed()) return;
   const size_t primary = *serving_node(group);
@@ -205,26 +224,14 @@ void GroupWorld::settle(Group& group) {
   if (&group != &main_) return;
   primary_ = primary;
   check_only_primary(primary, identity.epoch);
+  if (!group.strict) return;
+  check_positions();
+  strict_.check_in_the_end(node(primary));
 }
 
 void GroupWorld::expect_successor() {
   const auto has_successor = [this] { return serving_node(main_).value_or(primary_) != primary_; };
   if (!run_until(terms_.settles_within, has_successor)) fail("no node has taken over from n{}", primary_);
-}
-
-// The operator asks the sentinels in turn, and names the node with the most data, so the promised writes are still checked.
-void GroupWorld::accept_loss() {
-  const auto rank = [this](size_t host) { return std::pair(writes_at(host).size(), node(host).list() != nullptr); };
-  const size_t best = std::ranges::max(main_.nodes, {}, rank);
-  for (const size_t host : shuffled(main_.sentinels)) {
-    SentinelProcess& process = sentinel_at(host);
-    if (serving_node(main_) && process.core().check_quorum(main_.name)) continue;
-    auto [actions, result] =
-        process.core().failover(main_.name, {.target = node(best).address, .accepts_loss = true}, now());
-    note("an operator has s{} accept a loss at n{}: {}", host, best, result ? "OK" : result.error().text);
-    process.perform(std::move(actions));
-    if (result) return;
-  }
 }
 
 void GroupWorld::note_state() {

@@ -1,9 +1,9 @@
 // The events of a GroupWorld in which processes, disks and networks fail. Unless an event says otherwise, it may lose
 // only writes that some member did not have when it began, and in strict mode no acknowledged write.
 #include <algorithm>
-#include <cerrno>
 
 #include "tests/simulation/group/group_world.h"
+#include "tests/simulation/kit/excuses.h"
 
 namespace holdfast::simulation {
 
@@ -99,8 +99,9 @@ void GroupWorld::cut_power() {
 
 // All hosts but one are rebuilt from their templates. That one may be down too, and return after them.
 void GroupWorld::rebuild_hosts() {
-  // Under `sentinel monitor`, rebuilt hosts in strict mode found a new group, as classic.md says.
-  const bool returns_late = (shape_.joined || !shape_.strict) && chance(0.5);
+  // In a classic strict group, it would race with the founding of found_again_without_survivor().
+  const bool returns_late =
+      chance(0.5) && !(shape_.strict && !shape_.joined && excuse("classic_survivor_starts_first"));
   Hosts survivors = returns_late ? main_.nodes : replicas(), lost = all_hosts();
   std::erase_if(survivors, [this](size_t host) { return !sentinel_at(host).up; });
   const size_t survivor = any_of(survivors);
@@ -202,96 +203,59 @@ void GroupWorld::crash_cache_beside_stale_replicas() {
   if (writes_at(primary_).contains(*stale.begin())) fail("the cache serves keys that it had invalidated");
 }
 
-// Faults overlap, so only strict mode promises to keep any write. One node of a classic group may be a Redis meanwhile.
-void GroupWorld::run_storm() {
-  terms_.settles_within = Seconds(180);
-  HoldfastNode* redis = !shape_.strict && !shape_.joined && chance(0.3) ? &node(any_of(replicas())) : nullptr;
-  const auto switch_program = [&] {
-    shut_down(redis->host);
-    redis->acts_as_redis = !redis->acts_as_redis;
-    note("{} is {} now", redis->name(), redis->acts_as_redis ? "a Redis" : "Holdfast again");
-    redis->start();
-  };
-  if (redis != nullptr) switch_program();
-  if (!shape_.strict) main_.promised.clear();
-  network().set_profile({.slow = chance(0.5) ? 0.1 : 0,
-                         .slow_by = between(5, 400),
-                         .loss = chance(0.3) ? 0.03 : 0,
-                         .duplicate = chance(0.3) ? 0.05 : 0});
-  const bool saves_fail = chance(0.3);
-  terms_.crash_on_save = shape_.keeps_configs && chance(0.3) ? 0.03 : 0;
-  for (const Instant end = now() + between(4000, 12000); now() < end && !failed();) {
-    if (saves_fail) fail_next_saves(sentinel_at(any_of(main_.sentinels)));
-    one_fault();
-    run_for(between(50, 2500));
+// The primary restarts from older files during a partition, and continues without the writes that its replicas have. Too few
+// sentinels run for a failover, so the replicas must refuse it by themselves.
+void GroupWorld::resume_behind_replicas() {
+  terms_.clients_idle = true;
+  const Snapshot older = node(primary_).snapshot();
+  write_burst();
+  main_.promised.merge(common_writes(replicas()));
+  const size_t watcher = any_of(main_.sentinels);
+  for (const size_t host : main_.sentinels) {
+    if (host != watcher) sentinel_at(host).crash();
   }
-  terms_.crash_on_save = 0;
-  for (const size_t host : main_.sentinels) sentinel_at(host).files().clear_failures();
-  network().set_profile({});
+  network().isolate(primary_);
+  kill(primary_);
+  node(primary_).disk().replace_data(older, node::DataOrigin::own);
+  start_host_after(between(1, 1000), primary_);
+  run_for(Seconds(6));
   network().heal();
-  if (redis == nullptr) return;
-  settle(main_);
-  switch_program();
+  run_for(Seconds(12));
 }
 
-void GroupWorld::one_fault() {
-  const size_t host = chance(0.5) ? serving_node(main_).value_or(primary_) : any_of(main_.nodes);
-  SentinelProcess& process = sentinel_at(any_of(main_.sentinels));
-  switch (random().below(9)) {
-    case 0:
-    case 1:
-      // Strict mode does not cover overlapping crashes in which voters lose writes.
-      if (!node(host).up) return;
-      if (shape_.strict && (shape_.persistence != Persistence::aof_always || !node(host).is_kept())) {
-        if (!node(host).survives_kill()) return;
-        kill(host);
-      } else {
-        kill(host, chance(0.3) ? Crash::power : Crash::killed);
-      }
-      if (!shape_.strict && host == primary_ && chance(0.3)) node(host).wipe();
-      return node(host).restart_after(events(), between(10, 6000), [this, host] { node(host).start(); });
-    case 2:
-      note("n{} stalls", host);
-      node(host).stalled_until = now() + between(100, 6000);
-      return;
-    case 3:
-      if (!process.up || !shape_.keeps_configs) return;
-      note("s{} crashes", process.host);
-      process.crash();
-      return restart_later(process, between(1, 4000));
-    case 4:
-      note("s{} stalls", process.host);
-      process.stalled_until = now() + between(50, 3000);
-      return;
-    case 5:
-      return partition(hosts_.size());
-    case 6:
-      note("the network heals");
-      return network().heal();
-    case 7:
-      note("a replication link is reset");
-      return sockets().reset_any();
-    default:
-      if (!process.is_running(now())) return;
-      note("s{} is told to fail over", process.host);
-      return void(process.failover(main_.name, {.coordinated = chance(0.3)}));
+// Under `sentinel monitor`, rebuilt hosts that start before the last survivor look like a new deployment, and found an empty
+// group. The survivor must keep its data, from which the operator recovers the group by rebuilding those hosts again.
+void GroupWorld::found_again_without_survivor() {
+  terms_.clients_idle = true;
+  const Hosts nodes = main_.nodes, sentinels = main_.sentinels;
+  const size_t survivor = any_of({sentinels.begin() + 1, sentinels.end()});
+  node(survivor).save();
+  for (const size_t host : all_hosts()) stop_host(host);
+  const Writes kept = writes_at(survivor);
+  std::erase_if(main_.promised, [&](uint64_t write) { return !kept.contains(write); });
+  Group& founded = add_group(main_.name, true, false);
+  for (const size_t host : nodes) {
+    if (host == survivor) continue;
+    assign_node(host, founded);
+    rebuild(host);
+    node(host).start();
+    if (std::ranges::contains(sentinels, host)) founded.sentinels.push_back(host);
   }
-}
-
-void GroupWorld::fail_next_saves(SentinelProcess& process) {
-  using Operation = test::FaultyFileSystem::Operation;
-  if (!process.up) return;
-  note("the disk of s{} fails for a moment", process.host);
-  const Operation operation = chance(0.7) ? Operation::sync : Operation::rename;
-  process.files().fail_operation(operation, EIO, 0, 1 + random().below(3));
-}
-
-bool GroupWorld::crashes_now(SentinelProcess& process) {
-  if (terms_.crash_on_save == 0 || !chance(terms_.crash_on_save)) return false;
-  note("s{} crashes at a save", process.host);
-  process.crash();
-  restart_later(process, between(1, 3000));
-  return true;
+  main_.nodes = main_.sentinels = {survivor};
+  for (const size_t host : founded.sentinels) start_sentinel(host, founded);
+  settle(founded);
+  start_host(survivor);
+  run_for(Seconds(70));  // longer than a hold
+  check_promised(main_, survivor, "has met a new group at the addresses of its own");
+  const Hosts rebuilt = founded.nodes;
+  retire(founded);
+  main_.nodes = nodes;
+  main_.sentinels = sentinels;
+  for (const size_t host : rebuilt) {
+    node(host).group = main_.index;
+    rebuild(host);
+  }
+  terms_.may_need_accept_loss = true;
 }
 
 }  // namespace holdfast::simulation

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <utility>
 
 #include "common/quorum/majority.h"
 
@@ -15,41 +16,34 @@ GroupWorld::GroupWorld(uint64_t seed, bool traced, const Options& options)
       options_(options),
       shape_(draw_shape(seed)),
       main_(add_group("g0", shape_.strict, shape_.joined)) {
-  constexpr size_t kMostHosts = 48;
-  constexpr std::string_view kKinds[] = {"plain", "strict", "joined", "joined strict"};
   constexpr std::string_view kFiles[] = {"no persistence", "RDB files", "an AOF", "appendfsync always"};
-  outcome_.kind = kKinds[seed % 4];
-  note("a {} group with {}; down-after-milliseconds {}, fast-down {}, config files are kept: {}", outcome_.kind,
-       kFiles[static_cast<size_t>(shape_.persistence)], shape_.down_after.count(), shape_.fast_down,
-       shape_.keeps_configs);
+  outcome_.kind = shape_.kind;
+  note("a {} group of {} nodes with {}; down-after-milliseconds {}, fast-down {}, config files are kept: {}",
+       shape_.kind, shape_.nodes, kFiles[static_cast<size_t>(shape_.persistence)], shape_.down_after.count(),
+       shape_.fast_down, shape_.keeps_configs);
   network().set_hosts(kMostHosts);
-  for (int i = 0; i < 3; ++i) add_member(main_);
-  if (!shape_.joined && chance(0.2)) assign_node(add_host(), main_);
-}
-
-GroupWorld::Shape GroupWorld::draw_shape(uint64_t seed) {
-  using enum Persistence;
-  constexpr Persistence kChoices[] = {none, rdb, rdb, aof, aof, aof_always, aof_always};
-  Shape shape{.strict = seed % 2 == 1, .joined = seed % 4 >= 2};
-  shape.persistence = kChoices[random().below(std::size(kChoices))];
-  shape.down_after = chance(0.7) ? Millis(5000) : between(1000, 4000);  // most of a history's cost is its pings
-  shape.full_sync_delay = Seconds(chance(0.3) ? 2 : 0);
-  shape.fast_down = chance(0.2);
-  shape.guards_isolation = chance(0.2);
-  if (!shape.joined) return shape;
-  shape.keeps_addresses = chance(0.4);
-  shape.keeps_configs = chance(0.5);
-  shape.dns_ttl = chance(0.3) ? between(1000, 15000) : Millis(0);
-  shape.nodes_list_members = seed % 3 != 0;
-  return shape;
+  for (size_t i = 0; i < shape_.nodes; ++i) assign_node(add_host(), main_);
+  for (size_t i = 0; i < shape_.sentinels; ++i) {
+    main_.sentinels.push_back(shape_.shares_hosts && i < shape_.nodes ? i : add_host());
+  }
 }
 
 std::vector<GroupWorld::Event> GroupWorld::possible_events() const {
+  if (shape_.sentinels == 0) return {{"unsupervised", &GroupWorld::run_unsupervised, true}};
+  if (shape_.stormy) {
+    return {
+        {"strict_storm_alone", &GroupWorld::run_strict_storm, true, 4},
+        {"strict_storm_and_sentinels", &GroupWorld::run_strict_storm, true, 2, &GroupWorld::disturb_sentinels},
+        {"strict_storm_and_wipes", &GroupWorld::run_strict_storm, true, 1, &GroupWorld::wipe_voter},
+        {"strict_storm_and_strangers", &GroupWorld::run_strict_storm, true, 1, &GroupWorld::lend_any_address},
+        {"strict_storm_and_mode", &GroupWorld::switch_mode_after_storm, true},
+    };
+  }
   const bool joined = shape_.joined, classic = !joined && !shape_.strict;
   const bool persists = shape_.persistence != Persistence::none;
   const bool has_aof = persists && shape_.persistence != Persistence::rdb;
   const bool copy_recovers = shape_.strict ? shape_.persistence == Persistence::aof_always : persists;
-  std::vector<Event> events{
+  return {
       {"crash_node", &GroupWorld::crash_node, true},
       {"replace_host", &GroupWorld::replace_host, true},
       {"isolate_host", &GroupWorld::isolate_host, true},
@@ -60,9 +54,12 @@ std::vector<GroupWorld::Event> GroupWorld::possible_events() const {
       {"meet_stale_sentinel", &GroupWorld::meet_stale_sentinel, true},
       // With fast-down, a replica is promoted before any primary can return.
       {"crash_cache", &GroupWorld::crash_cache_beside_stale_replicas, classic && !persists && !shape_.fast_down},
+      {"resume_behind_replicas", &GroupWorld::resume_behind_replicas, classic && persists},
+      {"found_again", &GroupWorld::found_again_without_survivor, shape_.strict && !joined && persists},
       {"sit_out_slow_command", &GroupWorld::sit_out_slow_command, true},
       {"lose_busy_primary", &GroupWorld::lose_busy_primary, true},
-      {"storm", &GroupWorld::run_storm, true},
+      {"plain_storm", &GroupWorld::run_plain_storm, !shape_.strict, 3},
+      {"storm_among_events", &GroupWorld::run_strict_storm, shape_.strict},
       {"hang_primary_disk", &GroupWorld::hang_primary_disk, has_aof},
       {"slow_down_primary", &GroupWorld::slow_down_primary, true},
       {"share_slowness", &GroupWorld::share_slowness, has_aof},
@@ -75,6 +72,7 @@ std::vector<GroupWorld::Event> GroupWorld::possible_events() const {
       {"restart_sentinels", &GroupWorld::restart_sentinels, true},
       {"resize", &GroupWorld::resize, joined},
       {"restore", &GroupWorld::restore_by_replacing_files, classic && persists},
+      {"dataset_restore", &GroupWorld::restore_online, !shape_.strict},
       {"boot_replaced_host", &GroupWorld::boot_replaced_host, joined},
       {"boot_retired_majority", &GroupWorld::boot_retired_majority, joined && shape_.keeps_configs},
       // A single node in strict mode needs an AOF.
@@ -89,20 +87,29 @@ std::vector<GroupWorld::Event> GroupWorld::possible_events() const {
       {"link_drill", &GroupWorld::link_drill, joined && copy_recovers && shape_.keeps_configs},
       {"plant_foreign_volume", &GroupWorld::plant_foreign_volume, persists},
   };
-  std::erase_if(events, [this](const Event& event) {
-    return !event.applies || (!options_.event.empty() && event.name != options_.event);
-  });
-  return events;
 }
 
 GroupWorld::Outcome GroupWorld::run() {
-  const std::vector<Event> events = possible_events();
-  if (events.empty()) return finish(outcome_);
+  std::vector<Event> events;
+  for (const Event& event : possible_events()) {
+    if (event.applies && event.name.starts_with(options_.event)) events.insert(events.end(), event.weight, event);
+  }
+  if (events.empty() || options_.persistence.value_or(shape_.persistence) != shape_.persistence)
+    return finish(outcome_);
   clients_write();
-  found_group();
-  // After a failover, the config templates name another node than the primary.
-  if (!failed() && !shape_.joined && chance(0.4)) run_event({"fail_over", &GroupWorld::fail_over, true});
-  for (int left = chance(0.3) ? 2 : 1; left > 0 && !failed(); --left) run_event(events[random().below(events.size())]);
+  if (shape_.sentinels == 0) {
+    outcome_.event_names.push_back(events.front().name);
+    run_unsupervised();
+  } else {
+    found_group();
+    // After a failover, the config templates name another node than the primary.
+    if (!failed() && !shape_.joined && chance(0.4)) run_event({"fail_over", &GroupWorld::fail_over, true});
+    for (int left = !shape_.stormy && chance(0.3) ? 2 : 1; left > 0 && !failed(); --left) {
+      run_event(events[random().below(events.size())]);
+    }
+  }
+  outcome_.recoveries = strict_.recoveries();
+  outcome_.syncs = syncs;
   Outcome outcome = finish(outcome_);
   if (outcome.failure) *outcome.failure += fmt::format(" [{}: {}]", outcome.kind, fmt::join(outcome.event_names, ", "));
   return outcome;
@@ -118,7 +125,7 @@ void GroupWorld::found_group() {
   for (const size_t process : shape_.joined ? shuffled(processes) : processes) {
     ++(process < nodes ? nodes_up : sentinels_up);
     may_elect_ = nodes_up >= (is_cache ? majority_of(nodes) : nodes);
-    process < nodes ? node(process).start() : start_sentinel(process - nodes, main_);
+    process < nodes ? node(process).start() : start_sentinel(main_.sentinels[process - nodes], main_);
     run_for(shape_.joined && chance(0.05) ? between(1000, 8000) : between(10, 200));
     if (!shape_.joined || (may_elect_ && sentinels_up >= majority_of(nodes))) continue;
     for (const auto& each : sentinels_) {
@@ -130,7 +137,7 @@ void GroupWorld::found_group() {
 
 // An event may leave processes stopped and the network partitioned.
 void GroupWorld::run_event(const Event& event) {
-  terms_ = {};
+  terms_ = {.operation = event.operation};
   write_burst();
   terms_.clients_idle = chance(0.3);
   run_for(between(0, 1000));
@@ -151,7 +158,7 @@ void GroupWorld::run_event(const Event& event) {
 
 // Clients find the primary through any sentinel. Strict mode must also protect those that write to other nodes.
 void GroupWorld::clients_write() {
-  events().after(between(20, 400), [this] { clients_write(); });
+  events().after(terms_.clients_hurry ? between(5, 25) : between(20, 400), [this] { clients_write(); });
   if (terms_.clients_idle) return;
   for (const Group& group : groups_) {
     for (const size_t host : group.nodes) {
@@ -159,9 +166,17 @@ void GroupWorld::clients_write() {
         return sentinel_at(other).up && sentinel_at(other).core().primary_address(group.name) == node(host).address;
       };
       if (!node(host).takes_writes()) continue;
-      if (group.strict || std::ranges::any_of(group.sentinels, names_it)) node(host).write(++last_write_);
+      if (group.strict || shape_.sentinels == 0 || std::ranges::any_of(group.sentinels, names_it)) write_to(node(host));
     }
   }
+}
+
+void GroupWorld::write_to(HoldfastNode& primary) {
+  const bool guarantees = primary.is_strict_member() && primary.role().strict().has_record();
+  if (terms_.switches_mode && !guarantees) return;
+  const bool changes_nothing = ++last_write_ % 7 == 0 || now() < storm_.unchanged_until;
+  guarantees&& changes_nothing ? primary.write_nothing(strict_.newest_epoch_with_commits())
+                               : primary.write(last_write_);
 }
 
 // Writes every few milliseconds. The linked replicas have all these writes when this returns.
@@ -171,6 +186,10 @@ void GroupWorld::write_burst() {
     run_for(between(1, 3));
   }
   run_for(Millis(20));
+}
+
+bool GroupWorld::wait_for_write(Nanos limit) {
+  return run_until(limit, [this, begin = now()] { return acknowledged_at_ > begin; });
 }
 
 bool GroupWorld::run_until(Nanos limit, const std::function<bool()>& done) {

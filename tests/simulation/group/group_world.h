@@ -1,9 +1,10 @@
-// One history of a plain, strict, joined or joined strict group, in which the shipped sentinels supervise the shipped
-// machines of the nodes. The group is founded, and then undergoes failures and operations, one event at a time.
+// One history of a group, in which the shipped sentinels supervise the shipped machines of the nodes. The group is founded,
+// and then undergoes failures and operations, one event at a time.
 //
 // Each write has a number, so the checks know what a dataset contains, whatever its IDs say. These invariants hold:
 // - The group keeps every write that docs/operating/guarantees.md and failovers.md promise to keep. A primary of a
 //   joined group has these writes from the moment that it serves.
+// - A strict group obeys the rules in strict/invariants.h, and every node those of replication in ../node.
 // - Groups never mix: no node replicates from another group, or is reconfigured by that group's sentinels.
 // - No sentinel confirms a primary that a majority had replaced, votes twice in an epoch, or switches back and forth.
 // - A leader has the votes of a majority of the sentinels.
@@ -22,56 +23,96 @@
 #include <vector>
 
 #include "tests/simulation/node/node_world.h"
+#include "tests/simulation/strict/invariants.h"
+#include "tests/simulation/strict/mistakes.h"
 
 namespace holdfast::simulation {
 
 class GroupWorld final : public NodeWorld {
  public:
   struct Options {
-    std::string_view event{};  // if it is named, the history draws only this event, or ends if the event does not apply
+    // The history draws only the events whose names begin with this, and ends if none of them applies.
+    std::string_view event{};
     Plant plant = nullptr;
+    Mistake mistake = Mistake::none;
+    ReplicationBug bug = ReplicationBug::none;
+    std::optional<Persistence>
+        persistence{};  // for the groups whose persistence is drawn; no other group has a history
   };
   struct Outcome : BasicOutcome {
     std::string_view kind;
     std::vector<std::string_view> event_names;
     uint64_t acknowledged = 0, switches = 0;
+    uint64_t epochs = 0, generations = 0, recoveries = 0;  // strict mode
+    Syncs syncs;
+  };
+  enum class SingleFault : uint8_t {
+    kill_primary,
+    isolate_primary,
+    kill_replica,
+    planned_failover,
+    kill_all,
+    cut_all_power,
+    fill_primary_disk
   };
 
-  // Consecutive seeds take turns among the four kinds of group.
+  // Even seeds have the settings of configs/recommended. The others take turns among plain, strict, joined and joined strict
+  // groups with drawn settings, and groups without sentinels.
   GroupWorld(uint64_t seed, bool traced, const Options& options);
   Outcome run();
+  // Injects only this fault, and returns how long no write was acknowledged. The result is empty if an invariant fails.
+  std::optional<Nanos> longest_pause_after(SingleFault fault);
 
   // --- NodeWorld.
   void turn_ended(HoldfastNode& node) override;
   void acknowledged(HoldfastNode& node, const HoldfastNode::Write& write) override;
+  void crashing(HoldfastNode& node, bool had_durable_vote) override;
   bool commanded(HoldfastNode& node, size_t sentinel, const Words& command) override;
+  void obeyed(HoldfastNode& node, const Words& command, const DataPosition& before) override;
+  void voter_acknowledged(HoldfastNode& primary, HoldfastNode& voter, const RunId& id, int64_t offset) override;
+  void allows_reads(HoldfastNode& replica, int64_t offset) override;
+  void wiped(HoldfastNode& node) override;
 
   // --- Surroundings.
-  std::unique_ptr<PlantedFault> plant() const override { return options_.plant ? options_.plant() : nullptr; }
+  std::unique_ptr<PlantedFault> plant() const override {
+    return options_.plant ? options_.plant() : sentinel_fault_of(options_.mistake);
+  }
   void look_up(SentinelProcess& process, const std::string& name) override;
   bool crashes_now(SentinelProcess& process) override;
   void saved(SentinelProcess& process, const sentinel::PersistentState& state) override;
   void voted(SentinelProcess& process, const RunId& leader, sentinel::Epoch epoch, const Endpoint& primary) override;
   void noticed(SentinelProcess& process, const sentinel::Notice& notice) override;
-  void replying(Server&, SentinelProcess&, const std::vector<sentinel::Reply>&) override {}
+  void sending(SentinelProcess& process, Server& server, const sentinel::Request& request) override;
+  void replying(Server& server, SentinelProcess&, const std::vector<sentinel::Reply>& replies) override;
 
  private:
   using Hosts = std::vector<size_t>;  // each host has a node and a sentinel, which need not run
   using Writes = std::set<uint64_t>;
   using Crash = HoldfastNode::Crash;
+  using Action = void (GroupWorld::*)();
+  static constexpr size_t kMostHosts = 48;
   static constexpr Millis kTick{100};
   static constexpr Millis kUntilPolled{11000};  // after this, every sentinel has seen a new INFO of every node
 
   struct Shape {
+    std::string_view kind;
+    bool recommended = false;  // It also has state-dir, and the default timeouts, which the other groups shorten.
     bool strict = false, joined = false;
+    size_t nodes = 3, sentinels = 3;
     Persistence persistence = Persistence::aof;
     Millis down_after{0};
     Seconds full_sync_delay{0};
+    int full_sync_replicas = 0;  // repl-diskless-sync-max-replicas
     bool fast_down = false, guards_isolation = false;
     // The platform of a joined group may give a restarted host a new address, and new config files.
     bool keeps_addresses = true, keeps_configs = true;
     Millis dns_ttl{0};
     bool nodes_list_members = true;  // otherwise, only the sentinels have group-members
+    // The history of a stormy group is one strict storm, so its size and the following settings can vary as well.
+    bool stormy = false;
+    bool hasty = false;        // Faults follow each other within one failover.
+    bool shares_hosts = true;  // between nodes and sentinels
+    bool fixed_ids = false;    // The sentinels' template has `sentinel myid`.
   };
   // A group as its operator has configured it.
   struct Group {
@@ -94,20 +135,42 @@ class GroupWorld final : public NodeWorld {
     uint64_t majority_epoch_at_start = 0;   // the latest that a majority had saved when that process started
     bool served = false;                    // after its node's last turn
     std::pair<Instant, size_t> switches{};  // when its sentinel last switched, and how often at that instant
+    size_t sentinel_group = 0;              // whose configuration its sentinel has
+    uint64_t amnesias = 0;                  // how often that sentinel has lost its votes
+
+    // Strict mode.
+    std::optional<GroupRecord> record;       // the newest that its sentinel has saved
+    std::optional<RunId> last_voter_id;      // of a node that is down
+    std::optional<RunId> voter_id_at_order;  // when the last command of a sentinel arrived
+    // The versions of a primary's record in force and of its published one, after its last turn.
+    std::pair<uint64_t, uint64_t> versions{};
+    Instant state_is_saved_at;  // after its disk has been full
   };
   struct Event {
     std::string_view name;
-    void (GroupWorld::*run)();
+    Action run;
     bool applies;
+    size_t weight = 1;
+    Action operation = nullptr;  // is mixed into a strict storm
+  };
+  struct Stranger {
+    bool strict = false;
+    Snapshot data{};
   };
 
-  // group_world.cc: the course of a history, and the clients.
+  // shapes.cc
+  static Shape read_recommended_shape();
   Shape draw_shape(uint64_t seed);
+  Shape draw_other_shape(size_t kind);
+
+  // group_world.cc: the course of a history, and the clients.
   std::vector<Event> possible_events() const;
   void found_group();
   void run_event(const Event& event);
   void clients_write();
+  void write_to(HoldfastNode& primary);
   void write_burst();
+  bool wait_for_write(Nanos limit);
   bool run_until(Nanos limit, const std::function<bool()>& done);
 
   // hosts.cc: what an operator or a platform can do with one host.
@@ -118,7 +181,8 @@ class GroupWorld final : public NodeWorld {
   size_t add_member(Group& group);
   std::vector<std::string> listed_members(const Group& group) const;
   void regenerate_config(size_t host);
-  std::string sentinel_template(const Group& group) const;
+  std::string sentinel_template(size_t host, const Group& group) const;
+  void forget_sentinel_state(size_t host);
   void start_sentinel(size_t host, const Group& group);
   void start_host(size_t host);
   void start_host_after(Nanos delay, size_t host);
@@ -128,7 +192,7 @@ class GroupWorld final : public NodeWorld {
   void rebuild(size_t host);
   void set_address(size_t host, const std::string& address);
   void wait_for_dns();  // until every sentinel has a current answer
-  size_t start_stranger(const std::string& address, const std::string& name);
+  size_t start_stranger(const std::string& address, const std::string& name, const Stranger& how);
   SentinelProcess& sentinel_at(size_t host) const { return *sentinels_[host]; }
   size_t any_of(const Hosts& hosts) { return hosts[random().below(hosts.size())]; }
   Hosts shuffled(Hosts hosts);
@@ -145,9 +209,62 @@ class GroupWorld final : public NodeWorld {
   void lose_all_but_backup_replica();
   void meet_stale_sentinel();
   void crash_cache_beside_stale_replicas();
-  void run_storm();
+  void resume_behind_replicas();
+  void found_again_without_survivor();
+
+  // storms.cc
+  void run_plain_storm();
+  void run_strict_storm();
+  void begin_storm();
+  void end_storm();
   void one_fault();
+  void restart(size_t host, Crash how, Nanos down_for);
+  void restart_sentinel(SentinelProcess& process, Nanos down_for);
   void fail_next_saves(SentinelProcess& process);
+  void one_strict_fault();
+  void read_slowly();
+  bool can_spare(size_t victim) const;
+  void crash_voter(size_t host, Crash how, Nanos down_for);
+  void crash_together();
+  void fill_disk(size_t host);
+  bool survives_promotion(HoldfastNode& voter, const Words& command);
+  void forget_keeper(const SentinelProcess& keeper);
+  HoldfastNode* newest_primary() const;
+  void lose_two_primaries();
+  void stall_successor(HoldfastNode& successor);
+  void change_record_unseen(const SentinelProcess& blind, size_t victim);
+  void fail_over_on_busy_disks(SentinelProcess& leader);
+
+  // storm_operations.cc
+  void disturb_sentinels();
+  void reset_sentinel(size_t host);
+  void lose_sentinel_files(size_t host);
+  void return_sentinel_files(size_t host);
+  void monitor_again(size_t host, size_t primary);
+  void wipe_voter();
+  void lend_any_address();
+  void lend_address(size_t host);
+  void return_address(size_t host);
+  void switch_mode_after_storm();
+  bool knows_node(size_t sentinel, size_t host) const;
+  bool is_forgotten(size_t host) const;
+  void introduce_forgotten_nodes();
+  bool is_lost_voter(const RunId& id) const;
+  bool needs_operator();
+  void accept_loss();
+
+  // unsupervised.cc
+  void run_unsupervised();
+  void configure_unsupervised(HoldfastNode& member, bool recovers);
+  bool replicaof(size_t host, size_t source);
+  void disturb_replication();
+  void restart_unsupervised(HoldfastNode& member);
+  void hand_over(HoldfastNode& primary);
+  void form_chain();
+  void converge(Nanos limit, std::string_view when);
+  void expect_full_syncs(uint64_t expected, Nanos while_writing_for, Nanos limit);
+  void add_slow_replica();
+  void recover_primary();
 
   // busy_periods.cc
   void sit_out_slow_command();
@@ -173,6 +290,7 @@ class GroupWorld final : public NodeWorld {
   void restart_sentinels();
   void resize();
   void restore_by_replacing_files();
+  void restore_online();
 
   // member_changes.cc
   void start_new_member(size_t host, const Group& group);
@@ -211,8 +329,13 @@ class GroupWorld final : public NodeWorld {
   std::string why_sentinel_unsettled(const Group& group, size_t host, HoldfastNode& primary) const;
   void settle(Group& group);
   void expect_successor();
-  void accept_loss();
   void note_state() override;
+
+  // strict_checks.cc
+  bool owns_voter_id(const HoldfastNode& claimant);
+  void check_voter(HoldfastNode& node);
+  void check_positions();
+  void begins_epoch(HoldfastNode& primary, const DataPosition& position, const node::PromoteOrder& order);
 
   const Options options_;
   const Shape shape_;
@@ -226,20 +349,40 @@ class GroupWorld final : public NodeWorld {
 
   // What the present event allows. run_event() resets this.
   struct Terms {
-    bool clients_idle = false;
+    bool clients_idle = false, clients_hurry = false;
     bool loses_nothing = false;         // every acknowledged write is promised, even without strict mode
     bool may_need_accept_loss = false;  // strict mode
     Seconds settles_within{50};         // less than a hold, so that no expired wait can repair a wrong decision
-    double crash_on_save = 0;
+    bool is_strict_storm = false, switches_mode = false;
+    Action operation = nullptr;
   };
   Terms terms_;
+
+  // The present or the last storm.
+  struct Storm {
+    bool is_raging = false;
+    bool is_lossy = false;                             // the network
+    bool saves_fail = false, crashes_on_save = false;  // of the sentinels
+    bool stalls_successor = false;                     // see lose_two_primaries()
+    bool has_lost_keepers = false, has_lost_voter = false;
+    Instant unchanged_until{};  // The clients' writes change nothing until then.
+    std::set<RunId> crashed_ids{}, wiped_ids{};
+    std::map<size_t, std::map<std::string, std::string>> lost_files{};  // of sentinels, by host and path
+    std::map<size_t, Group*> borrowers{};                               // by the host whose address they have
+  };
+  Storm storm_;
+
+  Invariants strict_{shape_.down_after, [this](const std::string& text) { fail(text); }};
+  std::map<RunId, size_t> voter_owners_;
+  Instant acknowledged_at_;  // the last write of the main group
 
   bool may_elect_ = false;  // enough nodes have started for the first election
   uint64_t last_write_ = 0;
   std::map<uint64_t, uint64_t> epoch_of_write_;  // strict mode
   std::map<uint64_t, size_t> primary_of_epoch_;
   std::set<std::pair<uint64_t, Endpoint>> handovers_;  // the epoch, and the node to which its primary has handed over
-  std::map<std::tuple<RunId, Endpoint, uint64_t>, RunId> votes_;  // by sentinel, primary and epoch
+  std::map<std::tuple<RunId, uint64_t, Endpoint, uint64_t>, RunId>
+      votes_;  // by sentinel, its amnesias, primary and epoch
   Outcome outcome_;
 };
 

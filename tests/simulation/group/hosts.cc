@@ -32,8 +32,17 @@ void GroupWorld::retire(Group& group) {
 }
 
 size_t GroupWorld::add_host() {
-  HoldfastNode& added = add_node(shape_.persistence, std::make_unique<NodeFault>());
+  HoldfastNode& added =
+      add_node(shape_.persistence, options_.bug == ReplicationBug::none ? node_fault_of(options_.mistake)
+                                                                        : std::make_unique<NodeFault>(options_.bug));
   added.config().diskless_delay = shape_.full_sync_delay;
+  added.config().diskless_max_replicas = shape_.full_sync_replicas;
+  if (shape_.recommended) {
+    const node::ReplicationOptions defaults;
+    added.config().timeout = defaults.timeout;
+    added.config().ping_period = defaults.ping_period;
+    added.saves_role = false;
+  }
   if (shape_.guards_isolation) added.config().isolation_timeout = shape_.down_after;
   add_sentinel(added.host).up = false;
   hosts_.emplace_back();
@@ -73,14 +82,18 @@ void GroupWorld::regenerate_config(size_t host) {
   if (!group.joined && host != group.nodes.front()) member.disk().primary = node(group.nodes.front()).address;
 }
 
-std::string GroupWorld::sentinel_template(const Group& group) const {
+std::string GroupWorld::sentinel_template(size_t host, const Group& group) const {
   const std::string primary = group.joined ? "0.0.0.0 0 majority"
                                            : fmt::format("{} 6379 {}", node(group.nodes.front()).address.host,
                                                          majority_of(group.sentinels.size()));
-  return fmt::format(
-      "sentinel monitor {0} {1}\nsentinel down-after-milliseconds {0} {2}\nsentinel failover-timeout {0} 15000\n"
-      "sentinel fast-down {0} {3}\n",
-      group.name, primary, shape_.down_after.count(), shape_.fast_down ? "yes" : "no");
+  std::string text =
+      fmt::format("sentinel monitor {0} {1}\nsentinel down-after-milliseconds {0} {2}\nsentinel fast-down {0} {3}\n",
+                  group.name, primary, shape_.down_after.count(), shape_.fast_down ? "yes" : "no");
+  if (!shape_.recommended) text += fmt::format("sentinel failover-timeout {} 15000\n", group.name);
+  if (shape_.fixed_ids) text += fmt::format("sentinel myid {:040}\n", host + 1);
+  if (options_.mistake == Mistake::recovers_at_once)
+    text += fmt::format("sentinel newest-data-timeout {} 0\n", group.name);
+  return text;
 }
 
 // --- Processes.
@@ -88,6 +101,7 @@ std::string GroupWorld::sentinel_template(const Group& group) const {
 void GroupWorld::start_sentinel(size_t host, const Group& group) {
   SentinelProcess& process = sentinel_at(host);
   if (process.up) return;
+  hosts_[host].sentinel_group = group.index;
   process.join.reset();
   if (group.joined) {
     process.join = {.name = group.name, .size = group.nodes.size()};
@@ -96,9 +110,15 @@ void GroupWorld::start_sentinel(size_t host, const Group& group) {
   const bool has_files = std::exchange(hosts_[host].has_sentinel_config, true) && shape_.keeps_configs;
   note("s{} starts{}", host, has_files ? "" : " from its template");
   if (has_files) return process.start();
+  forget_sentinel_state(host);
+  process.redeploy(sentinel_template(host, group));
+}
+
+void GroupWorld::forget_sentinel_state(size_t host) {
+  ++hosts_[host].amnesias;
+  hosts_[host].record.reset();
   hosts_[host].saved_epoch = 0;
   for (Host& each : hosts_) each.majority_epoch_at_start = 0;
-  process.redeploy(sentinel_template(group));
 }
 
 // Starts whatever the main group has on this host, unless it runs already.
@@ -142,7 +162,7 @@ void GroupWorld::stop_host(size_t host, Crash how) {
   if (shape_.keeps_addresses) return;
   const std::string address = node(host).address.host;
   set_address(host, "");
-  chance(0.2) ? void(start_stranger(address, "other")) : free_addresses_.push_back(address);
+  chance(0.2) ? void(start_stranger(address, "other", {})) : free_addresses_.push_back(address);
 }
 
 void GroupWorld::rebuild(size_t host) {
@@ -152,16 +172,23 @@ void GroupWorld::rebuild(size_t host) {
 }
 
 // Starts the primary of another group, which has had more failovers, at a node's address. Returns its host.
-size_t GroupWorld::start_stranger(const std::string& address, const std::string& name) {
+size_t GroupWorld::start_stranger(const std::string& address, const std::string& name, const Stranger& how) {
   HoldfastNode& stranger = node(add_host());
   note("{} belongs to another group named {}", stranger.name(), name);
-  assign_node(stranger.host, add_group(name, false, shape_.joined));
+  assign_node(stranger.host, add_group(name, how.strict, shape_.joined));
   if (!address.empty()) {
     remove_server(stranger);
     stranger.address.host = address;
     add_server(stranger);
   }
+  stranger.disk().replace_data(how.data, node::DataOrigin::own);
   stranger.start();
+  if (how.strict) {
+    const RunId leader = RunId::random(random());
+    const GroupRecord record{.epoch = 1000, .voters = {stranger.copy()}, .keepers = {leader}};
+    stranger.obey({"SLAVEOF", "FENCE", "1000", leader.str()});
+    stranger.obey({"SLAVEOF", "NO", "ONE", "1000", leader.str(), text_of(stranger.position()), text_of(record)});
+  }
   stranger.obey({"SLAVEOF", "GROUP", "-", "1000", "-", name, "-"});
   stranger.stream().activate(RunId::random(random()));
   stranger.role().identity_changed();

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "tests/simulation/group/group_world.h"
+#include "tests/simulation/kit/excuses.h"
 
 namespace holdfast::simulation {
 
@@ -27,8 +28,7 @@ void GroupWorld::replace_member(size_t leaver) {
     nodes_.back()->start();
     for (const size_t host : main_.sentinels) {
       run_for(between(500, 1500));
-      note("s{} is reset", host);
-      sentinel_at(host).perform(sentinel_at(host).core().reset(main_.name, now()).actions);
+      reset_sentinel(host);
     }
     run_for(Seconds(3));
   }
@@ -147,8 +147,6 @@ void GroupWorld::move_replica() {
   shut_down(moved.host);
   if (!terms_.loses_nothing) kill(primary_);
   run_for(between(100, 7000));
-  // A node that has stepped down by itself has no replicaof line, and would start as a server of its own.
-  if (!moved.disk().primary) moved.disk().primary = node(primary_).address;
   remove_server(moved);
   moved.address.host = fmt::format("10.0.2.{}", ++last_address_);
   add_server(moved);
@@ -173,7 +171,7 @@ void GroupWorld::replace_all_entries() {
   ++main_.renames;
   const bool together = chance(0.5);
   const bool needs_all_voters = shape_.strict && together && !shape_.keeps_configs;  // to rebuild the record
-  if (!needs_all_voters && chance(0.4)) shut_down(any_of(replicas()));
+  if (chance(0.4) && !(needs_all_voters && excuse("rebuild_has_all_voters"))) shut_down(any_of(replicas()));
   for (const size_t host : together ? main_.sentinels : Hosts()) sentinel_at(host).crash();
   for (const size_t host : shuffled(main_.sentinels)) {
     sentinel_at(host).crash();

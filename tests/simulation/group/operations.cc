@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "tests/simulation/group/group_world.h"
+#include "tests/simulation/kit/excuses.h"
 
 namespace holdfast::simulation {
 
@@ -10,7 +11,7 @@ void GroupWorld::fail_over() {
   SentinelProcess& process = sentinel_at(any_of(main_.sentinels));
   const sentinel::FailoverOrder order{.coordinated = chance(0.3)};
   // Within a second of another sentinel's failover, this one may not have seen the replicas in sync yet.
-  if (!process.failover(main_.name, order)) {
+  if (!process.failover(main_.name, order) && excuse("operator_repeats_a_failover")) {
     run_for(Seconds(1));
     process.failover(main_.name, order);
   }
@@ -121,6 +122,17 @@ void GroupWorld::restore_by_replacing_files() {
   }
   settle(main_);
   if (restores && writes_at(primary_).contains(later_write)) fail("the restore at n{} was undone", host);
+}
+
+// DATASET RESTORE replaces the data of the whole group.
+void GroupWorld::restore_online() {
+  const uint64_t replaced = last_write_;
+  main_.promised = {++last_write_};
+  note("n{} restores a backup", primary_);
+  node(primary_).restore(last_write_);
+  node(primary_).end_turn();
+  settle(main_);
+  if (!failed() && *writes_at(primary_).begin() <= replaced) fail("the restore was undone");
 }
 
 }  // namespace holdfast::simulation

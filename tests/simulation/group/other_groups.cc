@@ -3,15 +3,17 @@
 #include <string>
 
 #include "tests/simulation/group/group_world.h"
+#include "tests/simulation/kit/excuses.h"
 
 namespace holdfast::simulation {
 
-// The other group has the same name. In a joined group, stop_host() gives addresses away.
+// The other group has the same name, and may have begun with a copy of the node's data. In a joined group, stop_host() gives addresses away.
 void GroupWorld::reuse_address() {
   const size_t host = chance(0.7) ? primary_ : any_of(replicas());
+  const Snapshot copied = chance(0.5) ? node(host).snapshot() : Snapshot();
   kill(host);
   run_for(between(1, 4000));
-  start_stranger(node(host).address.host, main_.name);
+  start_stranger(node(host).address.host, main_.name, {.data = copied});
   if (host == primary_) expect_successor();
   run_for(between(3000, 15000));
   retire(groups_.back());
@@ -141,7 +143,8 @@ GroupWorld::Group& GroupWorld::start_drill() {
 void GroupWorld::start_drill_beside_member() {
   Group& drill = copy_volumes();
   const size_t member = chance(0.5) ? primary_ : any_of(replicas()), taker = any_of(drill.nodes);
-  if (!shape_.nodes_list_members) {  // The group can claim the node only at an address that its DNS name still lists.
+  // The group can claim the node only at an address that its DNS name still lists.
+  if (!shape_.nodes_list_members && excuse("dns_still_lists_a_bare_node")) {
     main_.dns_answer.clear();
     for (const size_t host : main_.nodes) main_.dns_answer.push_back(node(host).address.host);
     main_.dns_expires = now() + Seconds(5);
@@ -171,7 +174,7 @@ void GroupWorld::copy_all_volumes() {
   terms_.loses_nothing = true;
   Group& drill = start_drill();
   // To the voters of a strict copy, the snapshot is a crash, after which they may need ACCEPT-LOSS.
-  shape_.strict ? run_for(Seconds(10)) : settle(drill);
+  shape_.strict&& excuse("strict_drill_need_not_serve") ? run_for(Seconds(10)) : settle(drill);
   settle(main_);
   retire(drill);
 }
@@ -249,7 +252,7 @@ void GroupWorld::share_address_with(Group& drill) {
 // A replica returns with the volume of an earlier group of the same name, which had reached a later epoch.
 // Without strict mode, the primary may fail just before, so that the replica looks like a candidate.
 void GroupWorld::plant_foreign_volume() {
-  const size_t host = any_of(replicas()), stranger = start_stranger("", main_.name);
+  const size_t host = any_of(replicas()), stranger = start_stranger("", main_.name, {});
   node(stranger).save();
   retire(groups_.back());
   if (shape_.joined) {

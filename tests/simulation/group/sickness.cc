@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "tests/simulation/group/group_world.h"
+#include "tests/simulation/kit/excuses.h"
 
 namespace holdfast::simulation {
 
@@ -23,6 +24,7 @@ void GroupWorld::begin_sickness() {
   };
   if (run_until(Seconds(75), [&] { return std::ranges::none_of(main_.sentinels, remembers_handover); })) return;
   // One that was in vain counts for an hour, which would take too long to simulate.
+  excuse("sentinels_forget_a_vain_handover");
   for (const size_t host : main_.sentinels) {
     sentinel_at(host).crash();
     sentinel_at(host).start();
@@ -161,7 +163,7 @@ void GroupWorld::hang_successor_disk() {
   const auto priority = std::exchange(node(hung).config().priority, 1);
   // A voter that saves its promises cannot be fenced, so the primary must have had time to drop it from the record.
   const bool saves_promises = shape_.strict && shape_.persistence == Persistence::aof_always;
-  const bool is_noticed = saves_promises || chance(0.7);
+  const bool is_noticed = chance(0.7) || (saves_promises && excuse("hung_voter_is_dropped_first"));
   const Nanos within = shape_.down_after + sick_timeout() + Seconds(6);
   if (is_noticed) {
     terms_.clients_idle = saves_promises && chance(0.5);  // then only hellos show that the voter is behind

@@ -1,8 +1,15 @@
 #include "tests/simulation/node/dataset.h"
 
 #include <algorithm>
+#include <bit>
 
 namespace holdfast::simulation {
+
+Entry next_write(const Dataset& data, uint64_t write, int db, int64_t end) {
+  constexpr uint64_t kMultiplier = 0x9e3779b97f4a7c15;
+  const uint64_t digest = (std::rotl(digest_of(data), 29) + 2 * write + static_cast<uint64_t>(db)) * kMultiplier;
+  return {epoch_of(data), write, end, digest};
+}
 
 size_t count_writes(const Dataset& data) {
   return static_cast<size_t>(std::ranges::count_if(data, [](const Entry& entry) { return entry.write != 0; }));
@@ -44,7 +51,8 @@ void Aof::crash(bool power_fails) {
   const int64_t offset = synced_.place.recorded;
   entries_.resize(synced_.entries);
   while (!entries_.empty() && entries_.back().write == 0 && entries_.back().end > offset) entries_.pop_back();
-  synced_ = written_ = {written_.number + 1, {synced_.place.id, offset, offset}, entries_.size()};
+  const int db = synced_.place.recorded_db;
+  synced_ = written_ = {written_.number + 1, {synced_.place.id, offset, db, offset, db}, entries_.size()};
 }
 
 }  // namespace holdfast::simulation

@@ -12,13 +12,17 @@ namespace holdfast::simulation {
 // A write, or the first marker of an epoch.
 struct Entry {
   uint64_t epoch = 0;
-  uint64_t write = 0;  // a number that is unique in the history; 0 for a marker
-  int64_t end = 0;     // the replication offset after it
+  uint64_t write = 0;   // a number that is unique in the history; 0 for a marker
+  int64_t end = 0;      // the replication offset after it
+  uint64_t digest = 0;  // of all writes up to this entry, with their databases
   bool operator==(const Entry&) const = default;
 };
 using Dataset = std::vector<Entry>;
 
 inline uint64_t epoch_of(const Dataset& data) { return data.empty() ? 0 : data.back().epoch; }
+inline uint64_t digest_of(const Dataset& data) { return data.empty() ? 0 : data.back().digest; }
+// Returns the entry that follows `data` if this write is executed in database `db`.
+Entry next_write(const Dataset& data, uint64_t write, int db, int64_t end);
 size_t count_writes(const Dataset& data);
 bool begins_with(const Dataset& data, const Dataset& part);
 // Returns the number of entries that end at or before this replication offset.
@@ -31,7 +35,9 @@ class Aof {
   struct Place {
     RunId id;
     int64_t offset = 0;
+    int db = 0;            // that the stream has selected there
     int64_t recorded = 0;  // what a restart finds, because the file has no markers
+    int recorded_db = 0;
     bool operator==(const Place&) const = default;
   };
   struct Version {
@@ -65,6 +71,7 @@ class Aof {
 struct Snapshot {
   Dataset entries;
   Aof::Place place;
+  bool is_torn = false;  // The data belongs to a history, but the file does not say where it ends.
 };
 
 }  // namespace holdfast::simulation

@@ -90,13 +90,14 @@ HoldfastNode::Running::Running(HoldfastNode& node)
 void HoldfastNode::start() {
   world_.note("{} starts at {}", name(), address.host);
   config_.announce_ip = address.host;
-  if (acts_as_redis) disk_.states.files.clear();
+  if (acts_as_redis || fault_->has(ReplicationBug::loses_its_state_file)) disk_.states.files.clear();
   mark_started();
   kernel_->mark_started();
   stalled_until = Instant{};
   fault_->before_start(*this);
   random_ = SeededRandom(world_.random().next());
   running_ = std::make_unique<Running>(*this);
+  running_->data_since = world_.now();
   random_ = SeededRandom(fault_->seed_of_voter_id(*this, random_.next()));
   role().configure();
   random_ = SeededRandom(world_.random().next());
@@ -114,12 +115,14 @@ void HoldfastNode::start() {
 void HoldfastNode::crash(Crash how, bool with_host) {
   fault_->before_crash(*this);
   stop_site();
+  const bool had_durable_vote = is_kept();
+  if (disk_.aof) disk_.aof->crash(how == Crash::power);
+  world_.crashing(*this, had_durable_vote);
   mark_crashed(with_host);
   kernel_->process_crashed(with_host);
   running_.reset();
   if (!with_host) world_.server_vanished(*this);
   clients.clear();
-  if (disk_.aof) disk_.aof->crash(how == Crash::power);
   if (how == Crash::power) memory_.erase();
 }
 
@@ -159,6 +162,7 @@ void HoldfastNode::end_turn() {
   running_->replicas.end_turn();
   running_->link.end_turn();
   if (const auto checked = role().check_invariants(); !checked) world_.fail("{}: {}", name(), checked.error().text);
+  world_.histories().check(*this);
   world_.turn_ended(*this);
   for (const Write& write : running_->released) world_.acknowledged(*this, write);
   running_->released.clear();
@@ -169,9 +173,11 @@ void HoldfastNode::end_turn() {
 
 // A client whose write would be delayed tries again later.
 bool HoldfastNode::takes_writes() {
-  if (!is_running(world_.now()) || role().is_replica() || is_paused() || running_->aof_has_failed) return false;
+  if (!is_running(world_.now()) || is_paused() || running_->aof_has_failed) return false;
+  if (role().is_replica() && !role().recovering()) return false;
+  using enum node::Obstacle;
   const node::WriteStatus status = role().write_status(world_.now());
-  return !status.refused() && !status.has(node::Obstacle::fenced, node::Obstacle::draining);
+  return !status.refused() && !status.has(fenced, draining, recovering);
 }
 
 void HoldfastNode::write_nothing(uint64_t newest_epoch) {
@@ -192,28 +198,40 @@ int64_t HoldfastNode::gate_offset() {
   return role().strict().changes_end();
 }
 
-void HoldfastNode::append(uint64_t number) {
-  const std::string text = std::to_string(number);
-  const std::string_view argv[] = {"SET", text};
-  stream().feed({.db = 0, .argv = argv});
-  add_write(number);
+// A few consecutive writes share a database, so that a replica often continues a stream without a SELECT.
+void HoldfastNode::feed(uint64_t number, bool in_transaction) {
+  if (role().failing_over()) world_.fail("{} accepts a write during its FAILOVER", name());
+  world_.histories().check(*this);  // This turn may have begun a history.
+  const int db = static_cast<int>(number / 8 % 2);
+  const std::string text = std::to_string(number), padding(number % 10 == 0 ? strain.padding : 0, 'p');
+  const std::string_view multi[] = {"MULTI"}, set[] = {"SET", text, padding}, exec[] = {"EXEC"};
+  stream().feed({.db = db, .argv = in_transaction ? std::span<const std::string_view>(multi) : set});
+  const int64_t open_from = stream().offset();
+  if (in_transaction) {
+    stream().feed({.db = db, .argv = set});
+    stream().feed({.db = db, .argv = exec});
+  }
+  add_write(number, db);
+  world_.histories().wrote(*this, open_from);
 }
 
+void HoldfastNode::append(uint64_t number) { feed(number, false); }
+
 void HoldfastNode::write(uint64_t number) {
-  append(number);
+  feed(number, number % 5 == 0);
   running_->waiting.push_back({entries().size() - 1, entries().back(), gate_offset()});
   release_replies();
   end_turn();
 }
 
-void HoldfastNode::add_write(uint64_t number) {
-  running_->data.push_back({epoch_of(entries()), number, stream().offset()});
+void HoldfastNode::add_write(uint64_t number, int db) {
+  running_->data.push_back(next_write(entries(), number, db, stream().offset()));
   running_->records = true;
   ++running_->changes;
 }
 
 void HoldfastNode::add_marker(uint64_t epoch, int64_t end) {
-  if (epoch != epoch_of(entries())) running_->data.push_back({epoch, 0, end});
+  if (epoch != epoch_of(entries())) running_->data.push_back({epoch, 0, end, digest_of(entries())});
 }
 
 void HoldfastNode::wait_for_copies(bool on) {
@@ -253,9 +271,13 @@ void HoldfastNode::stop_link() {
   if (fault_->stops_link(*this)) running_->link.stop();
 }
 
-bool HoldfastNode::abandon_load() {
-  running_->link.abandon_load();
-  return true;
+void HoldfastNode::disconnect_replicas(std::string_view reason) {
+  if (reason.ends_with("ID changed") && fault_->has(ReplicationBug::keeps_its_replicas)) return;
+  running_->replicas.disconnect_all();
+}
+
+void HoldfastNode::role_changed(bool replica) {
+  if (!replica) running_->forked_at = stream().offset();
 }
 
 std::vector<RunId> HoldfastNode::online_voters() {

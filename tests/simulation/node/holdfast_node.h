@@ -1,6 +1,7 @@
 // A simulated Holdfast node, for plain, strict and joined groups alike. It hosts the shipped RoleMachine and
 // StrictMachine, as RoleDriver and ReplicationHostDriver do in a real node, and makes no decision itself. It provides a
-// dataset, files, links, timers and a reply gate, and it checks the machines' invariants after each turn of its event loop.
+// dataset with two databases, files, links, timers and a reply gate. After each turn of its event loop, it checks the
+// machines' invariants and those of histories.h.
 #pragma once
 
 #include <array>
@@ -55,6 +56,13 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
     std::optional<uint64_t> unchanged_in{};  // see write_nothing()
   };
   enum class Crash : uint8_t { killed, power };
+  // What makes replication harder. It is off in most histories, because it costs time.
+  struct Strain {
+    bool splits_messages = false;  // to its replicas, at any byte
+    size_t padding = 0;            // of some writes, in bytes
+    Millis longest_load{0};        // of a full sync; a load that takes time cannot be abandoned
+    double load_failures = 0;      // their probability
+  };
 
   // The node is alone on host `index`, apart from a sentinel. It is down until start().
   HoldfastNode(NodeWorld& world, size_t index, Persistence persistence, std::unique_ptr<NodeFault> fault);
@@ -64,6 +72,8 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   size_t group = 0;  // to which the operator has assigned it; 0 is the group that the history is about
   // Makes the node stand for a Redis among Holdfast nodes: it has no identity or state file, and never holds.
   bool acts_as_redis = false;
+  bool saves_role = true;  // A joined node with state-dir does not.
+  Strain strain;
   std::optional<Words> late_order;  // a command that reaches the next process as soon as it starts
 
   // --- Events.
@@ -72,14 +82,15 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   void shut_down();          // SIGTERM; the node stays up until it has handed over and saved its data
   void set_strict(bool on);  // CONFIG SET strict-mode
   void save();               // SAVE, or an fsync of the AOF
-  void wipe();               // deletes everything but the config file of a node that is down
+  void rewrite_config();
+  Result<> fail_over(const Words& arguments);  // FAILOVER
+  void wipe();                                 // deletes everything but the config file of a node that is down
   // The AOF takes no write until then, and the node continues from memory.
   void block_writes(Nanos duration);
   // The AOF fails at its next write, and so does the state file, until there is room again.
   void set_disk_full(bool full);
   void run_slow_command(Nanos duration);
   void run_slow_read(Nanos duration) { running_->link.read_slowly(duration); }
-  void finish_slow_read() { running_->link.finish_read(); }
   // Runs the WaitMeter until this process ends. It is off at first, because its samples would slow down every history.
   void measure_waits();
   bool takes_writes();
@@ -101,6 +112,7 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   const RunId& copy() const { return role().strict().copy(); }
   DataPosition position() const { return role().strict().position(); }
   bool has_unapplied_stream() const { return running_->link.has_unapplied_stream(); }
+  Dataset received_data() const { return running_->link.received_data(); }  // includes that stream
   int64_t committed() const { return running_->committed; }
   const node::VoterList* list() const;  // null unless it is the running primary of an epoch
   // Returns where this voter would be after a power failure. Empty if it would restart as a new voter.
@@ -131,14 +143,18 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   const LinksToReplicas& replica_links() const { return running_->replicas; }
   int64_t countable() { return fault_->countable(*this, commits().countable()); }
   node::ProtocolReply obey(const Words& words);
-  void add_write(uint64_t number);  // call once it is in the stream
+  void add_write(uint64_t number, int db);                     // call once it is in the stream
+  int& stream_db() { return running_->stream_db; }             // that the primary's stream has selected
+  int64_t& forked_at() { return running_->forked_at; }         // the offset at which the replication ID last changed
+  Instant data_since() const { return running_->data_since; }  // Its dataset has only grown since.
+  Instant unforced_handover_since() const { return running_->unforced_handover_since; }
   void add_marker(uint64_t epoch, int64_t end);
   void save_voter(const node::VoterState& state);
   void replace_data(Dataset data, const Aof::Place& at = {});
   void send(Connection connection, std::string bytes);
   // Runs `action` in a turn of the event loop, unless the process has crashed by then.
   void in_turn_after(Nanos delay, std::function<void()> action);
-  void disconnect_replicas(std::string_view) override { running_->replicas.disconnect_all(); }
+  void disconnect_replicas(std::string_view reason) override;
   void tell_sentinels(const std::string& message) override;
   void report(const Notice& notice) override;
 
@@ -155,6 +171,9 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
     LinkToPrimary link;
     LinksToReplicas replicas;
     Dataset data;
+    int stream_db = 0;
+    int64_t forked_at = -1;
+    Instant data_since{}, unforced_handover_since{};
     size_t keys_loaded = 0, changes = 0;
     std::array<uint64_t, static_cast<size_t>(Timer::count)> timers{};  // how often each was started or stopped
     uint64_t questions = 0;                                            // the same for ask_role()
@@ -164,6 +183,7 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
     std::vector<std::pair<ClientLink, PulseRequest>> pulse_links;  // each with its last request
 
     int64_t recorded = 0;  // the offset that the AOF was last given
+    int recorded_db = 0;
     bool records = false;  // this turn gives it the current one
     Instant writes_blocked_until{};
     bool aof_has_failed = false;
@@ -183,9 +203,11 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
 
   // --- RoleHost.
   bool has_data() const override { return count_writes(entries()) > 0; }
-  void identity_changed(const node::Replication::SavedPosition& position) override {
-    running_->recorded = position.offset;
-  }
+  void role_changed(bool replica) override;
+  void save_role() override { rewrite_config(); }
+  void identity_changed(const node::Replication::SavedPosition&) override { record(); }
+  void begin_primary_stream(int db) override { running_->stream_db = db; }
+  int primary_stream_db() const override { return running_->stream_db; }
   void pause_writes(std::optional<Instant> until) override { running_->paused_for_handover = until.has_value(); }
   size_t disown_writes() override { return disconnect_waiting(); }
   std::optional<int64_t> durable_replication_offset() const override;
@@ -202,11 +224,8 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   void start_site(bool complete) override;
   void stop_site() override;
   std::optional<AofProgress> aof_progress() const override;
-  // The node has one database, no expiry, no scripts and no blocked clients, and it starts an fsync after every turn.
-  void role_changed(bool) override {}
+  // The node has no expiry, no scripts and no blocked clients, and it starts an fsync after every turn.
   void primary_changed(const std::optional<Endpoint>&) override {}
-  void begin_primary_stream(int) override {}
-  int primary_stream_db() const override { return 0; }
   bool in_command() const override { return false; }
   void replica_synced() override {}
   void before_drain() override {}
@@ -219,7 +238,7 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   void start_link(const Endpoint& primary) override { running_->link.follow(primary); }
   void stop_link() override;
   bool kill_primary_link() override { return running_->link.kill(); }
-  bool abandon_load() override;
+  bool abandon_load() override { return running_->link.abandon_load(); }
   void retry_load_soon() override { running_->link.retry_load_soon(); }
   std::vector<node::ReplicaRow> replicas() const override { return running_->replicas.rows(); }
   std::vector<uint64_t> replica_connections() const override { return running_->replicas.connections(); }
@@ -241,15 +260,16 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
 
   bool is_paused() const { return running_->paused_for_handover || running_->paused_for_shutdown; }
   void each_second();
+  void feed(uint64_t number, bool in_transaction);
   void release_replies();
 
   // node_disk.cc
   void load();
   Aof::Place place() const;
+  void record();  // gives the AOF the present offset
   Nanos sync_delay();
   void flush_aof();
   void aof_synced();
-  void rewrite_config();
   void sample_waits(Instant due);
 
   // node_commands.cc

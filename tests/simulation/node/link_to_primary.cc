@@ -1,5 +1,6 @@
 #include "tests/simulation/node/link_to_primary.h"
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
@@ -11,6 +12,15 @@ namespace holdfast::simulation {
 
 namespace action = node::link_action;
 using node::LinkActions;
+
+namespace {
+
+// The argument of a marker is "<epoch>:<committed offset>".
+std::optional<uint64_t> epoch_marked_by(std::span<const std::string_view> argv) {
+  return argv[0] == "REPLCONF" ? parse_uint64(argv[2].substr(0, argv[2].find(':'))) : std::nullopt;
+}
+
+}  // namespace
 
 template <class Event>
 void LinkToPrimary::run(Event event) {
@@ -36,11 +46,18 @@ void LinkToPrimary::retry_load_soon() {
   run([this](Instant now, LinkActions&) { machine_.retry_load_soon(now); });
 }
 
+bool LinkToPrimary::may_change_link() const {
+  if (load_ != Load::none) node_.world().fail("{} starts or stops its link during a load", node_.name());
+  return load_ == Load::none;
+}
+
 void LinkToPrimary::follow(const Endpoint& primary) {
+  if (!may_change_link()) return;
   run([&](Instant now, LinkActions& actions) { machine_.start(primary, now, actions); });
 }
 
 void LinkToPrimary::stop() {
+  if (!may_change_link()) return;
   run([this](Instant, LinkActions& actions) { machine_.stop(actions); });
 }
 
@@ -87,6 +104,19 @@ void LinkToPrimary::finish_read() {
   if (std::exchange(reads_slowly_, false)) process();
 }
 
+Dataset LinkToPrimary::received_data() const {
+  Dataset data = node_.entries();
+  resp::RequestParser parser;
+  std::string_view unread = input_;
+  while (reads_slowly_ && !unread.empty() && parser.parse(unread, {}) == resp::RequestParser::Status::request) {
+    const auto argv = parser.args();
+    if (argv[0] == "SET") data.push_back({.epoch = epoch_of(data), .write = *parse_uint64(argv[1])});
+    if (const auto epoch = epoch_marked_by(argv); epoch && epoch != epoch_of(data)) data.push_back({.epoch = *epoch});
+    unread.remove_prefix(parser.consumed());
+  }
+  return data;
+}
+
 void LinkToPrimary::acknowledge_ahead() {
   machine_.stream_activity(node_.world().now());
   const auto& upstream = machine_.upstream();
@@ -100,7 +130,6 @@ void LinkToPrimary::acknowledge_ahead() {
   node_.send(connection_, std::move(bytes));
 }
 
-// The primary sends only whole replies and commands.
 void LinkToPrimary::process() {
   const Connection connection = connection_;
   const std::string input = std::exchange(input_, {});
@@ -115,28 +144,37 @@ void LinkToPrimary::process() {
   }
   machine_.stream_activity(node_.world().now());
   while (!unread.empty()) {
-    if (parser_.parse(unread, {}) != resp::RequestParser::Status::request) {
-      return node_.world().fail("{} cannot parse its primary's stream", node_.name());
+    const auto status = parser_.parse(unread, {});
+    if (status == resp::RequestParser::Status::error) node_.world().fail("{} cannot parse the stream", node_.name());
+    if (status != resp::RequestParser::Status::request) {
+      parser_ = {};
+      break;
     }
     execute(unread.substr(0, parser_.consumed()), parser_.args());
     unread.remove_prefix(parser_.consumed());
   }
+  input_ = unread;
   acknowledge_batch();
 }
 
-// The stream consists of "SET <number>", the sentinels' hellos, SELECT, PING and "REPLCONF GETACK <argument>". The
-// argument of a marker is "<epoch>:<committed offset>".
+// The stream consists of "SET <number> <padding>", which may be alone in a transaction, the sentinels' hellos, SELECT, PING
+// and "REPLCONF GETACK <argument>".
 void LinkToPrimary::execute(std::string_view raw, std::span<const std::string_view> argv) {
-  const bool is_getack = argv[0] == "REPLCONF";
-  if (is_getack) {
+  if (argv[0] == "REPLCONF") {
     node_.commits().getack_received(argv[2]);
     perform(action::Acknowledge{});
   }
-  node_.stream().forward(raw, classifier_.next(argv));
-  if (argv[0] == "SET") node_.add_write(*parse_uint64(argv[1]));
+  const auto forward = [&, content = classifier_.next(argv)](std::string_view bytes) {
+    node_.stream().forward(bytes, content);
+  };
+  node_.fault().has(ReplicationBug::forwards_half_a_transaction) ? forward(raw)
+                                                                 : forwarder_.take(raw, {}, argv, forward);
+  if (argv[0] == "SELECT") node_.stream_db() = static_cast<int>(*parse_int64(argv[1]));
+  if (argv[0] == "SET") queued_write_ = parse_uint64(argv[1]);
+  if (queued_write_ && !forwarder_.in_transaction())
+    node_.add_write(*std::exchange(queued_write_, {}), node_.stream_db());
   if (argv[0] == "PUBLISH") node_.tell_sentinels(std::string(argv[2]));
-  const auto epoch = is_getack ? parse_uint64(argv[2].substr(0, argv[2].find(':'))) : std::nullopt;
-  if (epoch) node_.add_marker(*epoch, node_.stream().offset());
+  if (const auto epoch = epoch_marked_by(argv)) node_.add_marker(*epoch, node_.stream().offset());
 }
 
 void LinkToPrimary::check_source() const {
@@ -170,6 +208,8 @@ void LinkToPrimary::perform(const action::Close&) {
   ++connect_number_;
   node_.world().sockets().close(std::exchange(connection_, 0), node_.host);
   input_.clear();
+  queued_write_.reset();
+  if (!node_.fault().has(ReplicationBug::keeps_half_a_transaction)) forwarder_.reset();
   reads_slowly_ = false;
   node_.commits().link_closed();
   asked_commit_ = false;
@@ -179,6 +219,11 @@ void LinkToPrimary::perform(const action::Send& action) { node_.send(connection_
 
 void LinkToPrimary::perform(const action::Acknowledge&) {
   acknowledged_ = node_.countable();
+  if (node_.fault().has(ReplicationBug::acknowledges_received_bytes)) {
+    acknowledged_ += static_cast<int64_t>(forwarder_.held() + input_.size());
+  }
+  if (acknowledged_ > node_.stream().offset())
+    node_.world().fail("{} acknowledges more than it has applied", node_.name());
   const auto wanted = node_.commits().wanted();
   asked_commit_ = wanted.has_value();
   const std::string offset = std::to_string(acknowledged_), want = wanted ? std::to_string(*wanted) : std::string();
@@ -203,13 +248,14 @@ void LinkToPrimary::perform(const action::Resume& action) {
   const bool has_new_id = node_.stream().continued_as(action.new_id);
   node_.role().source_judge().linked();
   if (!has_new_id) return;
+  node_.forked_at() = node_.stream().offset();
   node_.disconnect_replicas("the replication ID changed");
   node_.role().identity_changed();
 }
 
 void LinkToPrimary::perform(const Notice& notice) { node_.report(notice); }
 
-// --- A full sync. Its payload is the bytes of the primary's entries.
+// --- A full sync.
 
 void LinkToPrimary::perform(const action::BeginSpool&) {
   payload_.clear();
@@ -218,28 +264,82 @@ void LinkToPrimary::perform(const action::BeginSpool&) {
 
 void LinkToPrimary::perform(const action::Spool& action) { payload_.append(action.held).append(action.data); }
 
-// The delay stands for the check of the RDB file, during which a sentinel's order can abandon the load.
+// The delay stands for the check of the RDB file, during which a change of role can abandon the load.
 void LinkToPrimary::perform(const action::Load& action) {
+  load_ = Load::checking;
   node_.in_turn_after(node_.world().between(0, 10), [this, number = ++load_number_, position = action.position] {
-    if (number == load_number_ && machine_.loading()) load(position);
+    if (number == load_number_) begin_load(parse_payload(position));
   });
 }
 
-void LinkToPrimary::load(const HistoryPosition& position) {
-  Dataset data(payload_.size() / sizeof(Entry));
-  if (!data.empty()) std::memcpy(data.data(), payload_.data(), data.size() * sizeof(Entry));
-  if (node::SourceJudge& judge = node_.role().source_judge(); judge.needs_keys() && count_writes(data) == 0) {
-    judge.refused_empty(position);
-    run([this](Instant now, LinkActions& actions) { machine_.load_failed(now, "it has no keys", actions); });
+bool LinkToPrimary::abandon_load() {
+  if (load_ == Load::replacing) return false;
+  load_ = Load::none;
+  ++load_number_;
+  return true;
+}
+
+LinkToPrimary::Payload LinkToPrimary::parse_payload(const HistoryPosition& position) const {
+  const size_t line_end = payload_.find('\n');
+  const auto header = split(std::string_view(payload_).substr(0, line_end), ' ');
+  Dataset data((payload_.size() - line_end - 1) / sizeof(Entry));
+  if (!data.empty()) std::memcpy(data.data(), payload_.data() + line_end + 1, data.size() * sizeof(Entry));
+  return {.position = position,
+          .former = {RunId::parse(header[1]).value_or(RunId()), *parse_int64(header[2])},
+          .stream_db = static_cast<int>(*parse_int64(header[0])),
+          .data = std::move(data)};
+}
+
+void LinkToPrimary::begin_load(const Payload& payload) {
+  if (node::SourceJudge& judge = node_.role().source_judge(); judge.needs_keys() && count_writes(payload.data) == 0) {
+    judge.refused_empty(payload.position);
+    fail_load("it has no keys");
     return retry_load_soon();
   }
-  node_.world().note("{} replaces its {} writes with {} from {}", node_.name(), count_writes(node_.entries()),
-                     count_writes(data), source_->name());
   check_source();
-  node_.replace_data(std::move(data), {position.id, position.offset});
+  check_replacement(payload);
+  if (node_.strain.longest_load == Millis(0)) return finish_load(payload);
+  load_ = Load::replacing;
+  node_.in_turn_after(node_.world().between(1, node_.strain.longest_load.count()), [this, payload] {
+    if (!node_.world().chance(node_.strain.load_failures)) return finish_load(payload);
+    if (node_.world().chance(0.5)) {
+      node_.replace_data({});
+      node_.disconnect_replicas("a failed load has emptied the dataset");
+      node_.stream().forget_history();
+      node_.commits().data_lost();
+    }
+    fail_load("the disk has failed");
+  });
+}
+
+void LinkToPrimary::fail_load(std::string_view reason) {
+  load_ = Load::none;
+  run([&](Instant now, LinkActions& actions) { machine_.load_failed(now, reason, actions); });
+}
+
+// A real node saves its dataset as kept data unless the header of the snapshot shows that nothing is lost.
+void LinkToPrimary::check_replacement(const Payload& payload) const {
+  const auto& [id, offset] = payload.position;
+  const auto history = History::of_redis(id, payload.former.id, std::min(payload.former.offset, offset) + 1, offset);
+  const uint64_t own = digest_of(node_.entries());
+  if (own == 0 || std::ranges::contains(payload.data, own, &Entry::digest)) return;
+  ++node_.world().syncs.kept;
+  if (history.descends_from(node_.stream().data_history()) || node_.fault().has(ReplicationBug::keeps_no_data)) {
+    node_.world().fail("a full sync destroys writes of {} that it does not save as kept data", node_.name());
+  }
+}
+
+void LinkToPrimary::finish_load(const Payload& payload) {
+  if (node_.world().failed())
+    return;  // The role may have changed during the load, and an assertion would hide the seed.
+  load_ = Load::none;
+  node_.world().note("{} replaces its {} writes with {} from {}", node_.name(), count_writes(node_.entries()),
+                     count_writes(payload.data), source_->name());
+  node_.replace_data(payload.data, {payload.position.id, payload.position.offset, payload.stream_db});
   node_.disconnect_replicas("a full resync replaced the dataset");
   node_.stream().forget_history();
-  node_.stream().adopt(position);
+  node_.stream().adopt(payload.position);
+  node_.stream_db() = payload.stream_db;
   node_.commits().full_sync_loaded(machine_.upstream());
   node_.role().source_judge().linked();
   node_.role().identity_changed();

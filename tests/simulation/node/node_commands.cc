@@ -64,7 +64,7 @@ Reply HoldfastNode::run_command(const ClientLink& client, const Words& words) {
   if (command == "PUBLISH") return publish_hello(client, words[2]);
   if (command == "ROLE") return role_reply();
   if (command == "SLAVEOF") return slaveof(client, words);
-  if (command == "FAILOVER") return reply_to(role().failover(argv_of({words.begin() + 1, words.end()})));
+  if (command == "FAILOVER") return reply_to(fail_over({words.begin() + 1, words.end()}));
   if (command == "CONFIG") {
     rewrite_config();
     return Reply::status("OK");
@@ -77,6 +77,12 @@ Reply HoldfastNode::run_command(const ClientLink& client, const Words& words) {
   });
   forget_closed_clients();
   return Reply::number(static_cast<int64_t>(killed));
+}
+
+Result<> HoldfastNode::fail_over(const Words& arguments) {
+  const Result<> begun = role().failover(argv_of(arguments));
+  if (begun) running_->unforced_handover_since = std::ranges::contains(arguments, "FORCE") ? Instant{} : world_.now();
+  return begun;
 }
 
 // Like every command's effect, the message reaches the replication stream with its client's database. A real node

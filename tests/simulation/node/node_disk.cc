@@ -19,25 +19,35 @@ void HoldfastNode::wipe() {
   disk_.states.full = false;
   disk_.replace_data({}, node::DataOrigin::own);
   late_order.reset();
+  world_.wiped(*this);
 }
 
 void HoldfastNode::load() {
   Snapshot found = disk_.data();
   running_->data = std::move(found.entries);
   running_->keys_loaded = count_writes(entries());
-  if (!found.place.id.is_zero()) role().restore({found.place.id, found.place.offset});
-  const bool begins_branch = role().loaded(true, std::exchange(disk_.origin, node::DataOrigin::own));
+  if (!found.place.id.is_zero()) {
+    role().restore({found.place.id, found.place.offset, found.place.db});
+    running_->forked_at = found.place.offset;
+    if (!role().is_replica() && fault_->has(ReplicationBug::keeps_its_id)) stream().change_id(found.place.id);
+  }
+  const bool begins_branch = role().loaded(!found.is_torn, std::exchange(disk_.origin, node::DataOrigin::own));
   if (begins_branch) save();  // a real node notes the new position of its files in the state file
 }
 
 void HoldfastNode::save() {
-  if (running_->records) running_->recorded = stream().offset();  // The snapshot has the writes of this turn too.
+  if (running_->records) record();  // The snapshot has the writes of this turn too.
   if (persistence_ != Persistence::none) disk_.replace_data(snapshot(), node::DataOrigin::own);
 }
 
 Aof::Place HoldfastNode::place() const {
-  const node::ReplicationLog& stream = running_->stream;
-  return stream.active() ? Aof::Place{stream.id(), stream.offset(), running_->recorded} : Aof::Place{};
+  const auto at = role().saved_position();
+  return at ? Aof::Place{at->id, at->offset, at->stream_db, running_->recorded, running_->recorded_db} : Aof::Place{};
+}
+
+void HoldfastNode::record() {
+  running_->recorded = stream().offset();
+  running_->recorded_db = place().db;
 }
 
 Nanos HoldfastNode::sync_delay() {
@@ -46,7 +56,7 @@ Nanos HoldfastNode::sync_delay() {
 
 // Syncs overlap, and they complete even while the process is stalled.
 void HoldfastNode::flush_aof() {
-  if (std::exchange(running_->records, false)) running_->recorded = stream().offset();
+  if (std::exchange(running_->records, false)) record();
   if (!disk_.aof || world_.now() < running_->writes_blocked_until) return;
   const bool fails =
       disk_.states.full && !disk_.aof->rewriting() && running_->recorded != disk_.aof->written().recorded;
@@ -114,18 +124,21 @@ void HoldfastNode::replace_data(Dataset data, const Aof::Place& at) {
   if (persistence_ == Persistence::rdb) disk_.rdb = {data, at};
   if (disk_.aof) {
     in_turn_after(sync_delay(), [this, rewrite = disk_.aof->begin_rewrite()] {
-      running_->recorded = stream().offset();
+      record();
       disk_.aof->end_rewrite(rewrite, entries(), place());
       aof_synced();
     });
     aof_synced();
   }
   running_->data = std::move(data);
+  running_->data_since = world_.now();
 }
 
 void HoldfastNode::restore(uint64_t number) {
   role().data_replaced();
-  running_->data = {{epoch_of(entries()), number, stream().offset()}};
+  const uint64_t epoch = epoch_of(entries());
+  running_->data = {next_write({}, number, 0, stream().offset())};
+  running_->data.front().epoch = epoch;
   save();
   aof_synced();
   role().restore_saved();
@@ -167,6 +180,7 @@ std::optional<DataPosition> HoldfastNode::position_on_disk() const {
 }
 
 void HoldfastNode::rewrite_config() {
+  if (!saves_role) return;
   disk_.primary = role().is_replica() && !role().recovering() ? std::optional(role().primary()) : std::nullopt;
 }
 

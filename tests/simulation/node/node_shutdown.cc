@@ -64,7 +64,7 @@ void HoldfastNode::exit_once_replicas_have(int64_t offset, Instant deadline) {
   if (lags && world_.now() < deadline) {
     return after(world_.events(), kShutdownPoll, [=, this] { exit_once_replicas_have(offset, deadline); });
   }
-  running_->recorded = stream().offset();
+  record();
   save();
   role().shut_down(persistence_ != Persistence::none);
   world_.note("{} exits", name());

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tests/simulation/kit/sockets.h"
+#include "tests/simulation/node/histories.h"
 #include "tests/simulation/node/holdfast_node.h"
 #include "tests/simulation/sentinel/sentinel_process.h"
 #include "tests/simulation/sentinel/surroundings.h"
@@ -14,10 +15,18 @@ namespace holdfast::simulation {
 
 class NodeWorld : public Surroundings {
  public:
+  struct Syncs {
+    uint64_t partial = 0, full = 0;
+    uint64_t kept = 0;  // datasets that a full sync has replaced, and that a real node would save as kept data
+  };
+
   NodeWorld(uint64_t seed, bool traced);
+
+  Syncs syncs;
 
   const Clock& clock() const { return clock_; }
   Sockets& sockets() { return sockets_; }
+  Histories& histories() { return histories_; }
   HoldfastNode& node(size_t host) const { return *nodes_[host]; }
   HoldfastNode* node_at(const Endpoint& address);  // null if no node has this address
   Nanos sync_time();                               // draws the duration of an fsync
@@ -25,12 +34,16 @@ class NodeWorld : public Surroundings {
   // --- What the nodes report.
   virtual void turn_ended(HoldfastNode& node) = 0;
   virtual void acknowledged(HoldfastNode& node, const HoldfastNode::Write& write) = 0;
+  // The node is about to end, and its files already are what the next process will find.
+  virtual void crashing(HoldfastNode&, bool /*had_durable_vote*/) {}
   // A sentinel's SLAVEOF has arrived. Returns false if the node fails before it can execute the command.
   virtual bool commanded(HoldfastNode& node, size_t sentinel, const Words& command) = 0;
   // Strict mode: the node, which was at `before`, has executed such a command.
   virtual void obeyed(HoldfastNode&, const Words& /*command*/, const DataPosition& /*before*/) {}
-  virtual void voter_acknowledged(HoldfastNode& /*primary*/, const RunId& /*voter*/, int64_t /*offset*/) {}
+  virtual void voter_acknowledged(HoldfastNode& /*primary*/, HoldfastNode& /*voter*/, const RunId& /*id*/,
+                                  int64_t /*offset*/) {}
   virtual void allows_reads(HoldfastNode& /*replica*/, int64_t /*offset*/) {}
+  virtual void wiped(HoldfastNode&) {}
   // See RoleHost. A crash also stops the site.
   virtual void site_started(HoldfastNode&, bool /*complete*/) {}
   virtual void site_stopped(HoldfastNode&) {}
@@ -63,6 +76,7 @@ class NodeWorld : public Surroundings {
 
   EventClock clock_{events()};
   Sockets sockets_{*this};
+  Histories histories_;
 };
 
 }  // namespace holdfast::simulation

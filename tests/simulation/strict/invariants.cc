@@ -45,7 +45,7 @@ void Invariants::check_copy(const HoldfastNode& node) {
 
 void Invariants::forfeits(const Dataset& before, const Dataset& on_disk) {
   for (auto lost = std::ranges::mismatch(before, on_disk).in1; lost != before.end(); ++lost)
-    forfeited_.emplace(lost->epoch, lost->write, lost->end);
+    forfeited_.insert(key_of(*lost));
 }
 
 void Invariants::restarted(const HoldfastNode& node, const RunId& before) {
@@ -57,7 +57,7 @@ void Invariants::restarted(const HoldfastNode& node, const RunId& before) {
   // A stand-in that restarts before the sentinels find it down does not prolong their wait.
   const Instant now = node.world().now();
   const bool was_standing_in = !former.former_ids.empty() && former.counted == DataPosition{};
-  copy.started_at = was_standing_in && now - former.seen_at < kLongestUnnoticed ? former.started_at : now;
+  copy.started_at = was_standing_in && now - former.seen_at < longest_unnoticed_ ? former.started_at : now;
 }
 
 void Invariants::reports(const HoldfastNode& node) {
@@ -71,7 +71,7 @@ void Invariants::reports(const HoldfastNode& node) {
 
 bool Invariants::has_committed(const Dataset& data, const Dataset& committed) const {
   return std::all_of(std::ranges::mismatch(committed, data).in1, committed.end(), [&](const Entry& lost) {
-    return lost.epoch < reported_loss_ && forfeited_.contains({lost.epoch, lost.write, lost.end});
+    return lost.epoch < reported_loss_ && forfeited_.contains(key_of(lost));
   });
 }
 
@@ -98,7 +98,12 @@ void Invariants::begins(const HoldfastNode& primary, const DataPosition& positio
                         const DataPosition& at, bool is_newest_of_all) {
   const uint64_t epoch = record.epoch;
   if (epochs_.contains(epoch)) return fail_(fmt::format("epoch {} has two primaries", epoch));
+  const bool loses = record.generation > generation_ && std::exchange(accepts_loss_, false);
+  founds_ |= loses;
+  generation_ = std::max(generation_, record.generation);
   for (auto& [earlier, facts] : epochs_) {  // a late order may begin an epoch behind a later one
+    if (loses)
+      facts.committed.erase(std::ranges::mismatch(facts.committed, primary.entries()).in1, facts.committed.end());
     facts.is_lost |= earlier < epoch && !std::ranges::binary_search(primary.entries(), earlier, {}, &Entry::epoch);
     if (earlier < epoch && !has_committed(primary.entries(), facts.committed)) {
       return fail_(fmt::format("epoch {} lacks what was committed in epoch {}", epoch, earlier));
@@ -210,11 +215,6 @@ void Invariants::check_held(const HoldfastNode& primary, const GroupRecord& reco
 
 void Invariants::in_force(const GroupRecord& record) {
   if (!has_majority(record)) fail_(fmt::format("record {}:{} counts before it is saved", record.epoch, record.version));
-}
-
-bool Invariants::has_all_committed(const HoldfastNode& node) const {
-  return std::ranges::all_of(epochs_,
-                             [&](const auto& epoch) { return has_committed(node.entries(), epoch.second.committed); });
 }
 
 void Invariants::check_in_the_end(const HoldfastNode& primary) {

@@ -11,7 +11,8 @@
 //     primary's position.
 //   - A rebuild fences every voter of the newest record. A voter keeps its generation and the records that it published.
 //   - The first record, a recovery's, and one that accepts a loss name only voters that have the primary's data.
-//   - A committed write is lost only if a voter lost it in a crash, and only after a node has reported a possible loss.
+//   - A committed write is lost only if a voter lost it in a crash, and only after a node has reported a possible loss,
+//     or if an operator accepts a loss.
 //   - A recovery fences every voter that has files, or its stand-in, unless a stand-in has been back for newest-data-timeout.
 #pragma once
 
@@ -36,9 +37,9 @@ class HoldfastNode;
 class Invariants {
  public:
   static constexpr Seconds kNewestDataTimeout{20};
-  static constexpr Seconds kLongestUnnoticed{4};  // down-after-milliseconds, and a ping period before and after it
 
-  explicit Invariants(std::function<void(const std::string&)> fail) : fail_(std::move(fail)) {}
+  Invariants(Millis down_after, std::function<void(const std::string&)> fail)
+      : longest_unnoticed_(down_after + Seconds(2)), fail_(std::move(fail)) {}
 
   // --- Copies.
   void check_copy(const HoldfastNode& node);
@@ -46,6 +47,7 @@ class Invariants {
   void counts(const RunId& copy, const HoldfastNode& primary, int64_t offset);
   // The node has crashed with `before` in memory, and has lost its vote.
   void forfeits(const Dataset& before, const Dataset& on_disk);
+  bool is_forfeited(uint64_t write) const { return forfeited_.contains({0, write}); }
   // The node has restarted from its own files, and had this voter ID before.
   void restarted(const HoldfastNode& node, const RunId& before);
   void reports(const HoldfastNode& node);  // Call this when it has been fenced.
@@ -60,7 +62,6 @@ class Invariants {
   void commits(const HoldfastNode& primary, int64_t offset);
   void publishes(const HoldfastNode& primary);
   void in_force(const GroupRecord& record);
-  bool has_all_committed(const HoldfastNode& node) const;
   void check_in_the_end(const HoldfastNode& primary);
 
   // --- Clients.
@@ -72,8 +73,10 @@ class Invariants {
 
   // --- Keepers.
   void saved(const RunId& sentinel, const GroupRecord& record);
-  // An operator has switched the mode off and on, or has ordered ACCEPT-LOSS, so the next record need not continue one.
+  // An operator has switched the mode off and on, so the next record need not continue one.
   void allow_founding() { founds_ = true; }
+  // After ACCEPT-LOSS, neither does the next generation. The caller must check which writes its primary has.
+  void accept_loss() { accepts_loss_ = true; }
   void tells(const RunId& keeper, const GroupRecord& record);
 
  private:
@@ -99,6 +102,10 @@ class Invariants {
   using Version = std::tuple<uint64_t, uint64_t, uint64_t>;
   static Version version_of(const GroupRecord& record) { return {record.generation, record.epoch, record.version}; }
 
+  static std::pair<uint64_t, uint64_t> key_of(const Entry& entry) {
+    return {entry.write == 0 ? entry.epoch : 0, entry.write};
+  }
+
   bool is_committed(size_t index, const Entry& entry) const;
   bool has_majority(const GroupRecord& record) const;
   bool has_committed(const Dataset& data, const Dataset& committed) const;
@@ -109,14 +116,16 @@ class Invariants {
   void check_voters(const GroupRecord& record, const DataPosition& position, bool is_newest_of_all, Instant now);
   void check_held(const HoldfastNode& primary, const GroupRecord& record, int64_t offset);
 
+  const Millis longest_unnoticed_;  // down-after-milliseconds, and a ping period before and after it
   std::function<void(const std::string&)> fail_;
   std::map<RunId, Copy> copies_;
   std::map<uint64_t, Epoch> epochs_;
   std::map<Version, Saved> records_;
   std::map<RunId, Version> newest_;  // that a keeper has saved
-  bool founds_ = true;
-  std::set<std::tuple<uint64_t, uint64_t, int64_t>> forfeited_;  // entries
-  uint64_t reported_loss_ = 0;                                   // the highest epoch that a node has named
+  bool founds_ = true, accepts_loss_ = false;
+  std::set<std::pair<uint64_t, uint64_t>> forfeited_;  // see key_of()
+  uint64_t reported_loss_ = 0;                         // the highest epoch that a node has named
+  uint64_t generation_ = 0;                            // the highest in which an epoch has begun
   uint64_t recoveries_ = 0;
 };
 

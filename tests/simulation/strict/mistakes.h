@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "node/strict/sentinel_order.h"
-#include "tests/simulation/node/node_fault.h"
+#include "tests/simulation/node/holdfast_node.h"
 #include "tests/simulation/sentinel/planted_faults.h"
 
 namespace holdfast::simulation {
@@ -57,39 +57,43 @@ enum class Mistake : uint8_t {
 struct PlantedMistake {
   Mistake mistake;
   std::string_view name;
+  // The histories in which it can show, so that the search spends no time on others.
+  std::optional<Persistence> persistence{};
+  std::string_view event = "strict_storm";
 };
 inline constexpr std::array kMistakes{
-    PlantedMistake{Mistake::forgets_its_generation, "ForgetsItsGeneration"},
-    PlantedMistake{Mistake::forgets_its_records, "ForgetsItsRecords"},
-    PlantedMistake{Mistake::rebuilds_from_one_voter, "RebuildsFromOneVoter"},
-    PlantedMistake{Mistake::admits_syncing_voters, "AdmitsSyncingVoters"},
-    PlantedMistake{Mistake::ignores_group_ids, "IgnoresGroupIds"},
+    PlantedMistake{Mistake::forgets_its_generation, "ForgetsItsGeneration", Persistence::aof_always,
+                   "strict_storm_and_sentinels"},
+    PlantedMistake{Mistake::forgets_its_records, "ForgetsItsRecords", Persistence::aof_always},
+    PlantedMistake{Mistake::rebuilds_from_one_voter, "RebuildsFromOneVoter", {}, "strict_storm_and_sentinels"},
+    PlantedMistake{Mistake::admits_syncing_voters, "AdmitsSyncingVoters", {}, "strict_storm_and_mode"},
+    PlantedMistake{Mistake::ignores_group_ids, "IgnoresGroupIds", {}, "strict_storm_and_strangers"},
     PlantedMistake{Mistake::answers_at_once, "AnswersAtOnce"},
     PlantedMistake{Mistake::needs_one_fence_less, "NeedsOneFenceLess"},
     PlantedMistake{Mistake::prefers_the_longest_log, "PrefersTheLongestLog"},
     PlantedMistake{Mistake::needs_no_marker, "NeedsNoMarker"},
-    PlantedMistake{Mistake::forgets_its_promise, "ForgetsItsPromise"},
+    PlantedMistake{Mistake::forgets_its_promise, "ForgetsItsPromise", Persistence::aof_always},
     PlantedMistake{Mistake::keeps_its_id, "KeepsItsId"},
     PlantedMistake{Mistake::follows_a_lower_epoch, "FollowsALowerEpoch"},
-    PlantedMistake{Mistake::stays_primary, "StaysPrimary"},
+    PlantedMistake{Mistake::stays_primary, "StaysPrimary", Persistence::none},
     PlantedMistake{Mistake::uses_a_list_at_once, "UsesAListAtOnce"},
     PlantedMistake{Mistake::needs_one_keeper, "NeedsOneKeeper"},
     PlantedMistake{Mistake::lists_copies_that_lack_data, "ListsCopiesThatLackData"},
     PlantedMistake{Mistake::saves_no_record, "SavesNoRecord"},
     PlantedMistake{Mistake::saves_for_a_lower_epoch, "SavesForALowerEpoch"},
     PlantedMistake{Mistake::uses_the_list_it_knew, "UsesTheListItKnew"},
-    PlantedMistake{Mistake::is_alone_without_a_disk, "IsAloneWithoutADisk"},
+    PlantedMistake{Mistake::is_alone_without_a_disk, "IsAloneWithoutADisk", Persistence::none},
     PlantedMistake{Mistake::stays_kept, "StaysKept"},
     PlantedMistake{Mistake::forgets_records, "ForgetsRecords"},
     PlantedMistake{Mistake::drops_two_keepers_at_once, "DropsTwoKeepersAtOnce"},
     PlantedMistake{Mistake::drops_its_data_first, "DropsItsDataFirst"},
-    PlantedMistake{Mistake::acknowledges_before_the_sync, "AcknowledgesBeforeTheSync"},
-    PlantedMistake{Mistake::is_promoted_twice, "IsPromotedTwice"},
+    PlantedMistake{Mistake::acknowledges_before_the_sync, "AcknowledgesBeforeTheSync", Persistence::aof_always},
+    PlantedMistake{Mistake::is_promoted_twice, "IsPromotedTwice", Persistence::aof_always},
     PlantedMistake{Mistake::keeps_an_older_list, "KeepsAnOlderList"},
-    PlantedMistake{Mistake::is_promoted_for_what_it_had, "IsPromotedForWhatItHad"},
-    PlantedMistake{Mistake::publishes_before_its_sync, "PublishesBeforeItsSync"},
-    PlantedMistake{Mistake::loses_its_last_marker, "LosesItsLastMarker"},
-    PlantedMistake{Mistake::trusts_its_own_data, "TrustsItsOwnData"},
+    PlantedMistake{Mistake::is_promoted_for_what_it_had, "IsPromotedForWhatItHad", Persistence::aof_always},
+    PlantedMistake{Mistake::publishes_before_its_sync, "PublishesBeforeItsSync", Persistence::aof_always},
+    PlantedMistake{Mistake::loses_its_last_marker, "LosesItsLastMarker", Persistence::aof_always},
+    PlantedMistake{Mistake::trusts_its_own_data, "TrustsItsOwnData", Persistence::none},
     PlantedMistake{Mistake::keeps_its_vote_in_a_reboot, "KeepsItsVoteInAReboot"},
     PlantedMistake{Mistake::hides_a_blocked_write, "HidesABlockedWrite"},
     PlantedMistake{Mistake::understates_its_data, "UnderstatesItsData"},
