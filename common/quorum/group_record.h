@@ -40,7 +40,7 @@ struct GroupRecord {
 };
 
 // The text in commands, INFO and files: "1:<epoch>:<version>:<voter>,<voter>:<keeper>,<keeper>,<keeper>". The first number
-// is the format. Format 2 appends ":<generation>", and is written only if that is not 0, because older versions cannot read it.
+// is the format. Format 2 appends ":<generation>", and is written only if that is not 0.
 // parse_group_record() accepts exactly what text_of() writes, and returns nothing for any other text.
 std::string text_of(const GroupRecord& record);
 std::optional<GroupRecord> parse_group_record(std::string_view text);

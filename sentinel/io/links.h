@@ -67,7 +67,7 @@ class Links final : private net::RespLink::Handler {
   void close_all();
 
   // Requests this path of SENTINEL API on each connection to a sentinel, unseen by the core. A sentinel that replies with
-  // an error, as Redis and older versions do, is not asked again on that connection.
+  // an error, as Redis does, is not asked again on that connection.
   using ApiReader = std::function<void(const Endpoint& sentinel, std::string_view body)>;
   void ask_sentinels(const std::string& path, const ApiReader& read);
 

@@ -39,7 +39,7 @@ struct KnownData {
   std::vector<DataMark> marks;  // the oldest first
   std::vector<InStep> in_step;
   WriteCounts writes{};  // at the last look
-  // These are not in the config file, which older versions and redis-sentinel must still be able to read. The nodes
+  // These are not in the config file, which 0.6.0 and redis-sentinel must still be able to read. The nodes
   // report them again if they are lost.
   std::optional<RunId> group_id{};
   Endpoint group_primary{};  // the group ID is void if the config file no longer knows this address

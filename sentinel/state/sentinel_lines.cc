@@ -374,7 +374,7 @@ void write_primary(std::vector<StateLine>& lines, const PersistentPrimary& prima
   add_text("auth-pass", settings.auth_pass);
   add_text("auth-user", settings.auth_user);
   add_period("master-reboot-down-after-period", settings.reboot_down_after, usual.reboot_down_after);
-  // Redis and older versions refuse these lines, so they are written only where they are set.
+  // Redis refuses these lines, so they are written only where they are set.
   add_timeout("newest-data-timeout", settings.newest_data_timeout);
   add_timeout("busy-timeout", settings.busy_timeout);
   add_timeout("sick-timeout", settings.sick_timeout);

@@ -73,7 +73,7 @@ struct Surroundings {
   Hold hold = Hold::none;
   Nanos successors_served = Nanos::max();  // with Hold::restore: how long other primaries have served since
   bool catching_up = false;                // an unconfirmed primary is copying missing writes from a replica
-  // Redis and older versions of Holdfast neither send open slots to their replicas nor understand them.
+  // Redis neither sends open slots to its replicas nor understands them.
   bool primary_hides_open_slots = false;
   bool replicas_read_open_slots = false;  // there are replicas, and all of them do
   uint64_t replica_arrivals = 0;          // how often such a replica has come online

@@ -9,8 +9,7 @@ namespace holdfast::cluster {
 
 // Each dialect understands everything that those before it do.
 enum class Dialect : uint8_t {
-  // Also Holdfast 0.3.0, and any node that has not spoken yet. Redis 7.0 logs a warning about each extension except the host
-  // name, and Holdfast 0.3.0 sends plain clients to the second port even if the bus is not encrypted.
+  // Also any node that has not spoken yet. Redis 7.0 logs a warning about each extension except the host name.
   redis_7_0,
   redis_7_2,  // knows shard IDs and both ports; Redis 8 would take a client address for its internal secret
   valkey,     // knows client addresses, as Holdfast does

@@ -260,7 +260,7 @@ std::string nodes_file(const Table& table, const OwnVariables& own, bool tls_bus
   }
   text += fmt::format("vars currentEpoch {} lastVoteEpoch {}", table.current_epoch(), table.last_vote_epoch());
   if (own.primary_heard) text += fmt::format(" primaryHeard {}", to_unix_ms(*own.primary_heard));
-  // A replica keeps these out of its own line, where Redis and older versions would load them and never close them.
+  // A replica keeps these out of its own line, where Redis would load them and never close them.
   if (table.myself().is_replica() && !open_slots_of(table).empty()) {
     text += " openSlots " + slot_states_text({.slots = open_slots_of(table)});
   }

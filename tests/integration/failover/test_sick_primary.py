@@ -171,5 +171,5 @@ def test_handovers_can_be_turned_off_and_on(space: Workspace) -> None:
                 with sentinel.client() as client:
                     client.execute_command("SENTINEL", "SET", group.name, "sick-timeout", "default")
                     client.execute_command("SENTINEL", "FLUSHCONFIG")
-                assert "sick-timeout" not in (sentinel.folder / f"{sentinel.name}.conf").read_text()  # 0.4.0 would refuse it
+                assert "sick-timeout" not in (sentinel.folder / f"{sentinel.name}.conf").read_text()  # Redis would refuse it
             group.wait_new_primary(group.primary, 60)
