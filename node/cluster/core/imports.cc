@@ -48,6 +48,7 @@ bool succeeds(const Shared& s, const Member& claimant, const SlotSet& won) {
 
 // Another shard can get an older slot of this node from its successor, but also from an operator. Assuming a successor
 // would then give the imported slots back to their sources, so the replicas are asked whether they still follow this node.
+// A node without replicas gives in, because an operator replaces such a node by assigning its slots to others.
 void judge_unexpected_loss(Step& step) {
   const Shared& s = step.s;
   Imports& imports = *step.s.imports;
@@ -170,7 +171,7 @@ void keep_imports(Step& step, const Member& claimant, uint64_t epoch, Heard hear
     return;
   }
   if (!(staying - imports.slots).empty() && imports.place != Place::maybe_lost) {
-    imports.place = Place::unsure;
+    imports.place = imports.replicas.empty() ? Place::maybe_lost : Place::unsure;
     imports.lost_slot_at = step.now;
     ping_replicas(s);
   }
