@@ -179,7 +179,8 @@ bool is_only_evicted(const CellMetadata& own, const CellMetadata& theirs, const 
     }
     // The peer may have overwritten the cell before it evicted the key. An element then gets its old value back, so that
     // the collection is whole. But an overwritten string must not return, nor an element that may have been deleted.
-    const bool must_not_return = input.type <= CellType::json || (!put.implied && may_be_cleared(own, input));
+    // A restoration overwrites nothing.
+    const bool must_not_return = !put.implied && (input.type <= CellType::json || may_be_cleared(own, input));
     if (must_not_return && is_unseen(put, own, input)) return false;
     if (last == nullptr || put.stamp > last->stamp) last = &put;
   }

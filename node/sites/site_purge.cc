@@ -55,7 +55,9 @@ void SiteMachine::note_listing(int db, std::string_view pattern) {
 void SiteMachine::prepare_purge(const Peer& donor) {
   track_undelivered_keys();
   std::optional<UndeliveredKeys>& keys = continuity_.undelivered;
-  const bool loses_writes = donor.link->stance == Stance::sync && (!tracks_writes() || site_.state.unshared);
+  // The purge after an earlier sync may still be waiting for room.
+  const bool has_writes = !tracks_writes() || site_.state.unshared || continuity_.must_purge;
+  const bool loses_writes = donor.link->stance == Stance::sync && has_writes;
   continuity_.must_purge = (donor.link->relinks || loses_writes) && keys;
   if (!continuity_.must_purge) return keys.reset();
   if (keys->take_data_of(donor.name, donor.link->theirs->incarnation, site_.state, site_.store)) return;

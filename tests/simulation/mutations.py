@@ -208,7 +208,11 @@ MUTATIONS = [
     Mutation("old-values-are-not-restored", SITES, KEY_MERGE, "? restore_old_values() :", "? void() :"),
     Mutation("old-put-outlives-its-removal", SITE_SCENARIOS, KEY_EDITOR, "kRoundsOnTheWay = 3;", "kRoundsOnTheWay = 30;"),
     Mutation("restoration-undoes-a-removal", SITE_SCENARIOS, CELL_MERGE, "if (put.restores() || !is_news", "if (true || !is_news"),
-    Mutation("restoration-undoes-a-clear", SITE_SCENARIOS, CELL_MERGE, "!put.implied && may_be_cleared(own, input)", "false"),
+    Mutation("restoration-undoes-a-clear", SITE_SCENARIOS, CELL_MERGE, " || may_be_cleared(own, input)", " || (false && may_be_cleared(own, input))"),
+    Mutation("restoration-counts-as-a-write", SITE_SCENARIOS, CELL_MERGE, "must_not_return = !put.implied && ", "must_not_return = "),
+    Mutation("restored-type-wins", SITE_SCENARIOS, KEY_EDITOR, "return type ? bit_of(*type) :", "return type ? 0 :"),
+    Mutation("pruned-type-wins", SITE_SCENARIOS, KEY_MERGE, "  end_replaced_types();", ""),
+    Mutation("second-sync-skips-the-purge", SITE_SCENARIOS, "node/sites/site_purge.cc", " || continuity_.must_purge;", ";"),
     # Survivors prune their metadata, and nothing that they have removed returns.
     Mutation("survivor-never-prunes", SITE_SCENARIOS, PRUNING, "prunes ? Verdict::prune : Verdict::keep", "Verdict::keep"),
     Mutation("old-removals-are-pruned", SITES, PRUNING, "metadata.born < site_.edits.stall.began", "false"),

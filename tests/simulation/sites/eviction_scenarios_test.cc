@@ -146,6 +146,23 @@ TEST(SitesScenario, ARemovalFromAnEvictedKeyIsNotPruned) {
   }
 }
 
+TEST(SitesScenario, AReadCancelsTheEvictionOfAStringThatAnotherSiteHasRestored) {
+  play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
+    s.set(a, "page");
+    s.settle();
+    isolate(s, a);
+    s.pass(Seconds(11));  // The site links close, so that the first site gets only the result.
+    for (const int site : {a, b}) s.machine(site).note_read(kKey);
+    Command(s.at(c), kKey).evict();
+    s.pass(Seconds(1));
+    s.expect(s.get(c) == "page");
+    Command(s.at(b), kKey).evict();
+    s.pass(Seconds(1));
+    s.settle();
+    s.expect(s.get(c) == "page");
+  });
+}
+
 // The evicting site writes the new value, or another one that has merged the eviction.
 TEST(SitesScenario, ARestorationDoesNotWinAgainstANewValueOfAnotherType) {
   for (const int writer : {a, b}) {

@@ -80,6 +80,29 @@ TEST(SitesScenario, ASiteOfThePreviousReleaseGetsAClearForEachKeyOrIsRefused) {
   });
 }
 
+// The first donor has old data, whose metadata leaves no room for the purge.
+TEST(SitesScenario, ACacheThatSyncsAgainBeforeItsPurgeDoesNotUndoItsWrites) {
+  play_linked({.cache = true}, [](Scenario& s) {
+    s.set(a, "old");
+    const Dataset earlier = s.at(a).data;
+    s.settle();
+    const Dataset later = s.at(a).data;
+    s.partition(a, b);
+    s.restart(a, earlier);
+    s.sites[b].options.metadata_limit = 10;
+    s.restart(b, {});
+    s.run_until([&] { return s.at(b).accepts_writes(); });
+    delete_key(s.at(b), kKey);
+    s.heal();
+    s.run_until([&] { return s.outcome.syncs == 1; });
+    s.restart(a, later);
+    s.expect(s.at(b).continuity().must_purge);
+    s.run_until([&] { return s.outcome.syncs == 2; });
+    s.settle();
+    s.expect(s.get(a) == "missing");
+  });
+}
+
 TEST(SitesScenario, ACacheThatTakesAPeersDataDoesNotUndoItsFlush) {
   play_linked({.cache = true}, [](Scenario& s) {
     fill(s);

@@ -129,6 +129,14 @@ Writes Oracle::note_pruning(Key key, const std::vector<OwnedCell>& cells, const 
   return described;
 }
 
+bool Oracle::has_pruned_cell(Key key, const StoredValue* value) const {
+  return std::ranges::any_of(known_of(keys_.at(OwnedKey(key)), doubts.pruned), [&](size_t number) {
+    const Write& write = writes_[number];
+    const std::optional<std::string_view> found = value_of(value, write.cell);
+    return found && (write.kind == Kind::add || write.value == *found);
+  });
+}
+
 std::vector<size_t> Oracle::known_of(const History& history, const Writes& wanted) const {
   std::vector<size_t> found;
   std::ranges::copy_if(history.writes, std::back_inserter(found), [&](size_t number) { return wanted[number]; });

@@ -67,6 +67,8 @@ class Oracle {
   // Notes that a site has pruned the metadata of these cells, where the string's cell stands for the header. Returns the
   // known writes that it had described.
   Writes note_pruning(Key key, const std::vector<OwnedCell>& cells, const Writes& known, Round horizon);
+  // Returns whether the value has a cell whose write some site has pruned since the sites last settled.
+  bool has_pruned_cell(Key key, const StoredValue* value) const;
   Result<> check(MemoryStore& store, const Writes& known, WallTime now) const;
   // Checks that cancelled evictions have left whole keys. That requires that the sites have settled, and lost no write.
   Result<> check_restorations(MemoryStore& store, const Writes& known, WallTime now) const;

@@ -262,7 +262,11 @@ void Primary::check_solo_key() {
   const StoredValue* value = data.store.find(kSoloKey);
   const std::optional<StoredValue>& before = solo_before_merge_;
   if (value == nullptr ? !before : before == *value) return;
-  if (world.settings.faults != Faults::network && excuse("solo_key_after_a_failover")) return;
+  const bool has_other_writers = (world.oracle.writes_to(kSoloKey) & data.writes & ~own_writes_).any();
+  const Faults faults = world.settings.faults;
+  if ((faults == Faults::disasters || (faults == Faults::failovers && has_other_writers)) &&
+      excuse("solo_key_after_a_failover"))
+    return;
   const auto is_kept = [&](const auto& cell) { return value->cells.contains(cell.first); };
   const bool has_only_grown =
       value != nullptr && (!before || (value->type == before->type && value->expiry == before->expiry &&
@@ -281,8 +285,7 @@ void Primary::note_removals(Key key) {
     if (data.store.open(key).type() <= cell.type)
       world.fail("a merge removes a cell that has not lost to another type");
     ++world.outcome.type_conflicts;
-    if (key == kMixedKey && (world.oracle.writes_to(key) & world.oracle.doubts.pruned).any())
-      excuse("pruned_type_wins");
+    if (world.oracle.has_pruned_cell(key, data.store.find(key))) excuse("pruned_type_wins");
     note_own_write(key, {.kind = Write::Kind::put, .stamp = put->stamp, .cell = cell});
   }
 }

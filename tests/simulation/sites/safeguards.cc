@@ -28,7 +28,7 @@ void Safeguards::set_eviction(const Eviction& eviction) {
 }
 
 void Safeguards::synced(bool by_itself) {
-  outdated_ = std::exchange(changed_, {});
+  outdated_.insert_range(std::exchange(changed_, {}));
   if (!by_itself) outdated_.clear();
 }
 
@@ -75,7 +75,8 @@ void Safeguards::begin_merge(Primary& primary) {
 
 void Safeguards::check_merge(Primary& primary, const Eviction& sender) const {
   if (must_keep_read_key_ && primary.data.store.find(kPopularKey) == nullptr &&
-      !(primary.world.has_pruned_urgently && excuse("urgently_pruned_eviction")))
+      !(primary.world.has_pruned_urgently && excuse("urgently_pruned_eviction")) &&
+      !(primary.data.state.flushes.contains(kPopularKey.db) && excuse("eviction_beside_a_flush")))
     primary.world.fail("another site has evicted a key that {} reads", primary.label);
   const bool evicts = sender.scope != Eviction::Scope::no_keys;
   if (evicts && (sender.scope > eviction_.scope || sender.maxmemory < smallest_maxmemory_ / 2))
