@@ -38,12 +38,15 @@ bool has_new_floor(const CellMetadata& ahead, const CellMetadata& behind, const 
 bool has_other_write(const CellMetadata& ahead, const CellMetadata& behind, const MergeInput& input) {
   const auto is_other_write = [&](const Put& put) {
     if (put.restores() || !is_news(put, behind, input)) return false;
-    const bool is_last =
-        std::ranges::none_of(behind.ended, [&](const Put& other) { return !other.implied && other.stamp > put.stamp; });
-    // The end of a known put matters only if the restoration may repeat that put.
-    if (!is_unseen(put, behind, input)) return put.fate == Fate::removed && is_last;
+    const auto is_later = [&](const Put& other) { return !other.implied && other.stamp > put.stamp; };
+    // The end of a known put matters only if the restoration may repeat that put. It does not repeat a later one that was
+    // removed instead of evicted.
+    const auto is_restored_instead = [&](const Put& other) { return is_later(other) && other.fate == Fate::evicted; };
+    if (!is_unseen(put, behind, input))
+      return put.fate == Fate::removed && std::ranges::none_of(behind.ended, is_restored_instead);
     if (put.fate != Fate::evicted) return true;
-    return !put.removes && (input.type <= CellType::json || (ahead.put && is_last));
+    return !put.removes &&
+           (input.type <= CellType::json || (ahead.put && std::ranges::none_of(behind.ended, is_later)));
   };
   return has_new_floor(ahead, behind, input) || (ahead.put && is_other_write(*ahead.put)) ||
          std::ranges::any_of(ahead.ended, is_other_write);

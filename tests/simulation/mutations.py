@@ -210,6 +210,7 @@ MUTATIONS = [
     Mutation("restoration-undoes-a-removal", SITE_SCENARIOS, CELL_MERGE, "if (put.restores() || !is_news", "if (true || !is_news"),
     Mutation("restoration-undoes-a-clear", SITE_SCENARIOS, CELL_MERGE, " || may_be_cleared(own, input)", " || (false && may_be_cleared(own, input))"),
     Mutation("restoration-counts-as-a-write", SITE_SCENARIOS, CELL_MERGE, "must_not_return = !put.implied && ", "must_not_return = "),
+    Mutation("removed-put-shields-a-restoration", SITE_SCENARIOS, CELL_MERGE, "is_later(other) && other.fate == Fate::evicted", "is_later(other)"),
     Mutation("restored-type-wins", SITE_SCENARIOS, KEY_EDITOR, "return type ? bit_of(*type) :", "return type ? 0 :"),
     Mutation("pruned-type-wins", SITE_SCENARIOS, KEY_MERGE, "  end_replaced_types();", ""),
     Mutation("second-sync-skips-the-purge", SITE_SCENARIOS, "node/sites/site_purge.cc", " || continuity_.must_purge;", ";"),

@@ -163,6 +163,28 @@ TEST(SitesScenario, AReadCancelsTheEvictionOfAStringThatAnotherSiteHasRestored) 
   });
 }
 
+// The first site's clock is behind, so the second site's deleted field and its DEL are later than the first site's.
+TEST(SitesScenario, ADeletionThatAnotherOneHidesStillEndsARestoration) {
+  play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
+    s.paths[b][a] = s.paths[c][a] = Path::blocked;
+    s.sites[a].skew = Seconds(-3);
+    s.turn();
+    set_field(s, b, "tea", "green");
+    Command(s.at(b), kCart).remove();
+    s.turn();
+    set_field(s, a, "tea", "black");
+    s.pass(Millis(300));
+    Command(s.at(b), kCart).expire(Seconds(3600));
+    Command(s.at(c), kCart).evict();
+    s.pass(Millis(300));
+    s.expect(s.get(c, kCart) == "black");
+    Command(s.at(a), kCart).remove();
+    s.pass(Millis(300));
+    s.settle();
+    s.expect(s.get(c, kCart) == "missing");
+  });
+}
+
 // The evicting site writes the new value, or another one that has merged the eviction.
 TEST(SitesScenario, ARestorationDoesNotWinAgainstANewValueOfAnotherType) {
   for (const int writer : {a, b}) {
