@@ -355,8 +355,10 @@ TEST(SitesScenario, APacketThatAThirdSiteHasOvertakenIsSkipped) {
       increment(s.at(a));
       s.at(a).poll();
       s.set(a, "loser");
+      Command(s.at(a), kKey).expire(Seconds(3600));
       s.run_for(Millis(1));
       s.set(b, "winner");
+      Command(s.at(b), kKey).expire(std::nullopt);
       const Round round = s.state(a).round;
       s.expect(round > s.state(b).round);  // The winner settles before the loser.
       s.run_until([&] {
@@ -365,7 +367,7 @@ TEST(SitesScenario, APacketThatAThirdSiteHasOvertakenIsSkipped) {
       });
       s.heal();
       s.transmit(false);
-      s.expect(s.get(b) == "winner" && s.both_are(PeerState::linked));
+      s.expect(s.get(b) == "winner" && !s.at(b).data.store.find(kKey)->expiry && s.both_are(PeerState::linked));
     });
   }
 }
