@@ -302,11 +302,11 @@ def test_nodes_with_renamed_commands_are_failed_over(space):
     assert f"sentinel rename-command {NAME} SLAVEOF follow-x" in (sentinels[0].folder / "sentinel1.conf").read_text()
 
 
-@pytest.mark.parametrize("kind", [HOLDFAST, REDIS])
-def test_nodes_without_config_and_client_are_failed_over(space, kind):
+@pytest.mark.parametrize("node_kind", [HOLDFAST, REDIS])
+def test_nodes_without_config_and_client_are_failed_over(space, node_kind):
     """Names that nobody was told: the node refuses the whole transaction that has them in it."""
     node_conf = 'save ""\nrepl-diskless-sync-delay 0\nrename-command CONFIG ""\nrename-command CLIENT ""\n'
-    group = Group(space, replicas=2, node_conf=node_conf, node_kind=kind, name=NAME, down_after_ms=1000)
+    group = Group(space, replicas=2, node_conf=node_conf, node_kind=node_kind, name=NAME, down_after_ms=1000)
     old = group.primary
     old.kill()
     new = group.wait_new_primary(old)

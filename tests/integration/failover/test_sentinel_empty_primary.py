@@ -16,11 +16,11 @@ AT_ONCE = PLAIN + "repl-diskless-sync-delay 0\n"
 DELAYED = PLAIN + "repl-diskless-sync-delay 5\n"
 GUARDED = AT_ONCE + "replica-guard-empty-primary yes\n"
 
-KINDS = pytest.mark.parametrize("kind", [HOLDFAST, REDIS])
+KINDS = pytest.mark.parametrize("node_kind", [HOLDFAST, REDIS])
 
 
-def group_with_data(space, kind, conf):
-    group = Group(space, down_after_ms=DOWN_AFTER_MS, node_kind=kind, node_conf=conf)
+def group_with_data(space, node_kind, conf):
+    group = Group(space, down_after_ms=DOWN_AFTER_MS, node_kind=node_kind, node_conf=conf)
     with group.primary.client() as client:
         for i in range(KEYS):
             client.set(f"key:{i}", i)
@@ -28,12 +28,12 @@ def group_with_data(space, kind, conf):
     return group
 
 
-def restart(space, group, kind):
+def restart(space, group, node_kind):
     """With an empty disk, as a container without a volume has it."""
     group.primary.kill()
     for state in group.primary.folder.glob("node-*.state"):
         state.unlink()
-    group.primary = space.node("primary", port=group.primary.port, kind=kind)
+    group.primary = space.node("primary", port=group.primary.port, kind=node_kind)
     group.nodes[0] = group.primary
 
 
@@ -41,11 +41,11 @@ def logs(group):
     return "".join(sentinel.log() for sentinel in group.sentinels)
 
 
-@pytest.mark.parametrize(("kind", "conf"), [(HOLDFAST, DELAYED), (HOLDFAST, GUARDED), (REDIS, DELAYED)],
+@pytest.mark.parametrize(("node_kind", "conf"), [(HOLDFAST, DELAYED), (HOLDFAST, GUARDED), (REDIS, DELAYED)],
                          ids=["holdfast-delayed", "holdfast-guarded", "redis-delayed"])
-def test_a_replica_takes_over_with_the_data(space, kind, conf):
-    group = group_with_data(space, kind, conf)
-    restart(space, group, kind)
+def test_a_replica_takes_over_with_the_data(space, node_kind, conf):
+    group = group_with_data(space, node_kind, conf)
+    restart(space, group, node_kind)
     if conf is DELAYED:
         # The sentinels may be faster, and have made it a replica.
         with group.primary.client() as client, contextlib.suppress(redis.ReadOnlyError, redis.ConnectionError):
@@ -65,23 +65,23 @@ def settled_without_failover(group):
 
 
 @KINDS
-def test_a_restart_with_the_data_is_no_failover(space, kind):
-    group = group_with_data(space, kind, AT_ONCE)
+def test_a_restart_with_the_data_is_no_failover(space, node_kind):
+    group = group_with_data(space, node_kind, AT_ONCE)
     with group.primary.client() as client:
         client.config_set("appendonly", "yes")  # a redis-server that starts from it has a history of its own
         client.config_rewrite()
     poll(lambda: (state := group.primary.info("persistence"))["aof_enabled"] == 1 and state["aof_rewrite_in_progress"] == 0
          and state["aof_rewrite_scheduled"] == 0, 20, "the file is written")  # fmt: skip
-    restart(space, group, kind)
+    restart(space, group, node_kind)
     settled_without_failover(group)
     assert group.primary.info("keyspace")["db0"]["keys"] == KEYS
 
 
 @KINDS
-def test_an_emptied_group_stays_empty(space, kind):
-    group = group_with_data(space, kind, AT_ONCE)
+def test_an_emptied_group_stays_empty(space, node_kind):
+    group = group_with_data(space, node_kind, AT_ONCE)
     with group.primary.client() as client:
         client.flushall()
         assert client.wait(2, 10_000) == 2
-    restart(space, group, kind)
+    restart(space, group, node_kind)
     settled_without_failover(group)

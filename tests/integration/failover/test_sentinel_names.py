@@ -76,9 +76,9 @@ def test_names_are_told_where_they_are_announced(space):
     events.stop()
 
 
-@pytest.mark.parametrize("kind", [HOLDFAST, REDIS])
-def test_a_primary_hands_over_to_a_replica_that_it_knows_by_name(space, kind):
-    group = NamedGroup(space, HostsFile(space), [(HOLDFAST, "db1.test", announced(i)) for i in (1, 2, 3)], kind)
+@pytest.mark.parametrize("node_kind", [HOLDFAST, REDIS])
+def test_a_primary_hands_over_to_a_replica_that_it_knows_by_name(space, node_kind):
+    group = NamedGroup(space, HostsFile(space), [(HOLDFAST, "db1.test", announced(i)) for i in (1, 2, 3)], node_kind)
     events = Events(group.sentinels[0])
     assert group.sentinels[0].cli("SENTINEL", "FAILOVER", NAME, "COORDINATED").strip() == "OK"
     new, _ = group.wait_switched(lambda sentinel, node: f"{node.name}.test")
