@@ -6,6 +6,7 @@ import re
 import signal
 import socket
 import ssl
+import struct
 import sys
 
 import hosts
@@ -167,17 +168,19 @@ def test_a_reload_fails_if_it_would_lose_the_primary(site: Site) -> None:
     assert site.proxy.cli("PING") == "PONG\n"
 
 
-PREPARED = "os.write(3, struct.pack('<QQ', 8, 0) + b'prepared')\n"
+ABILITIES = struct.pack("<Q13sQ1s", 13, b"trunk_version", 1, b"1")
+PREPARED = f"os.write(3, struct.pack('<QQ', 8, {len(ABILITIES)}) + b'prepared' + {ABILITIES!r})\n"
 BAD_PROGRAMS = {
     "exits": ("", "has exited"),
     "exits_in_the_transfer": (PREPARED + "while b'origin' not in os.read(3, 65536): pass", "has exited"),
+    "has_no_trunks": ("os.write(3, struct.pack('<QQ', 8, 0) + b'prepared'); signal.pause()", "cannot take over this release's trunks"),
     "sends_nonsense": ("os.write(3, b'x' * 100)", "has exited|did not respond"),
     "hangs": ("signal.pause()", "did not start"),
     "hangs_in_the_transfer": (PREPARED + "signal.pause()", "did not respond"),
 }
 
 
-@pytest.mark.parametrize("name", cases(BAD_PROGRAMS, fast=["exits_in_the_transfer", "hangs_in_the_transfer"], ci=["hangs"]))
+@pytest.mark.parametrize("name", cases(BAD_PROGRAMS, fast=["exits_in_the_transfer", "hangs_in_the_transfer"], ci=["hangs", "has_no_trunks"]))
 def test_the_old_process_continues_if_the_new_one_fails(space: Workspace, site: Site, name: str) -> None:
     path, (code, error) = space.folder / "holdfast-sentinel", BAD_PROGRAMS[name]
     path.symlink_to(PROGRAM)
