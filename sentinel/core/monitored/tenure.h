@@ -23,7 +23,7 @@ struct GroupIdentity {
   Instant watched_since;
   std::optional<Instant> primary_reached_at;  // when a node at the primary's address first reported that it had loaded
 
-  // The nodes with this group's ID that were known by hearsay, and did not prove to be members.
+  // The nodes with a group ID that were known by hearsay, and did not prove to be members.
   struct Rejection {
     int count = 0;
     Instant ask_at = kNever;
