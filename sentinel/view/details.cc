@@ -46,7 +46,7 @@ void add_verdicts(Sentences& sentences, const MonitoredPrimaryFacts& group, cons
   for (const CandidateVerdict& candidate : candidates) {
     const std::string verdict = candidate.verdict == "chosen" && !can_elect ? "suitable" : candidate.verdict;
     std::string text = fmt::format("{} {}", status.name_at(candidate.address), verdict_phrase(verdict));
-    if (verdict == "chosen" && status.health != Health::down) text = "If the primary failed now, " + text;
+    if (verdict == "chosen" && status.health != Health::down) text.insert(0, "If the primary failed now, ");
     if (!status.outlook.contains(text)) sentences.push_back(std::move(text));
   }
 }

@@ -18,6 +18,7 @@ class ExcusePrinter : public testing::EmptyTestEventListener {
 };
 
 // Every simulator that calls excuse() links this file, so none can forget to print its counts.
+// NOLINTNEXTLINE(bugprone-throwing-static-initialization): GoogleTest registers its tests in the same way.
 [[maybe_unused]] const bool kPrinterIsRegistered = [] {
   testing::UnitTest::GetInstance()->listeners().Append(new ExcusePrinter);
   return true;

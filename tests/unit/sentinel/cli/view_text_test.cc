@@ -91,7 +91,8 @@ TEST(ViewText, KeepsTheAdviceOfStrictModeThatTheHeadlineLeavesOut) {
 
 TEST(ViewText, SaysWhyASickPrimaryStaysEvenIfItsDiskFails) {
   SampleGroup group;
-  group.instance(group.node_at(1)).troubles.sick.emplace().sickness.no_handover = "no replica is healthier";
+  group.instance(group.node_at(1)).troubles.sick.emplace(NodeTroubles::Sick{}).sickness.no_handover =
+      "no replica is healthier";
   EXPECT_THAT(text_of(group), HasSubstr(" It remains the primary because no replica is healthier.\n"));
   group.condition(1).log_ok = false;
   EXPECT_THAT(text_of(group), HasSubstr("cannot write its data files. It has been sick for "));
