@@ -103,6 +103,9 @@ bool judge_hearsay(Step& step, MonitoredPrimary& p, Node& node) {
     rejection.count = std::min(rejection.count + 1, kMostRejections);
     if (rejection.count < kMostRejections) rejection.ask_at = step.now + kAskRejectedAfter;
   }
+  // Another group's replica that holds against our primary is named in each of its INFO replies. If it entered and left the
+  // list of members each time, every change would cause another command and another INFO, without a pause.
+  if (p.has_other_group_id(node.info)) p.group.rejected.try_emplace(node.address);
   return false;
 }
 

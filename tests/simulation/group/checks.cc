@@ -80,6 +80,10 @@ void GroupWorld::check_only_primary(size_t host, uint64_t epoch) {
 }
 
 bool GroupWorld::commanded(HoldfastNode& node, size_t sentinel, const Words& command) {
+  constexpr size_t kMostPerSecond = 200;
+  auto& [since, count] = hosts_[sentinel].commands;
+  if (now() - since > Seconds(1)) hosts_[sentinel].commands = {now(), 0};
+  if (++count > kMostPerSecond) fail("s{} floods the nodes with commands", sentinel);
   if (hosts_[sentinel].is_retired && hosts_[node.host].is_retired) return true;
   if (std::ranges::count(groups_[node.group].sentinels, sentinel) == 0 && sentinel_at(sentinel).up) {
     fail("s{} reconfigures {}, a node of another group", sentinel, node.name());

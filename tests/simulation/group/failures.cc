@@ -195,10 +195,15 @@ void GroupWorld::crash_cache_beside_stale_replicas() {
   write_burst();
   run_for(absence - Millis(100));
   kill(primary_);
-  if (chance(0.5)) node(primary_).wipe();
+  // Its state file or its sentinels must tell the primary that the replicas are stale.
+  const bool has_sentinels = chance(0.5);
+  if (has_sentinels && chance(0.7)) node(primary_).wipe();
+  for (const size_t host : has_sentinels ? Hosts() : main_.sentinels) sentinel_at(host).crash();
   const Writes stale = std::exchange(main_.promised, {});
   run_for(between(1, 500));
-  start_host(primary_);
+  node(primary_).start();
+  if (!has_sentinels) run_for(Seconds(10));
+  for (const size_t host : main_.sentinels) start_sentinel(host, main_);
   settle(main_);
   if (writes_at(primary_).contains(*stale.begin())) fail("the cache serves keys that it had invalidated");
 }
@@ -224,11 +229,13 @@ void GroupWorld::resume_behind_replicas() {
 }
 
 // Under `sentinel monitor`, rebuilt hosts that start before the last survivor look like a new deployment, and found an empty
-// group. The survivor must keep its data, from which the operator recovers the group by rebuilding those hosts again.
+// group. The survivor must keep its data, from which the operator recovers the group with templates that name it.
 void GroupWorld::found_again_without_survivor() {
   terms_.clients_idle = true;
   const Hosts nodes = main_.nodes, sentinels = main_.sentinels;
-  const size_t survivor = any_of({sentinels.begin() + 1, sentinels.end()});
+  Hosts candidates = sentinels;
+  std::erase(candidates, nodes.front());
+  const size_t survivor = any_of(candidates);
   node(survivor).save();
   for (const size_t host : all_hosts()) stop_host(host);
   const Writes kept = writes_at(survivor);
@@ -245,16 +252,24 @@ void GroupWorld::found_again_without_survivor() {
   for (const size_t host : founded.sentinels) start_sentinel(host, founded);
   settle(founded);
   start_host(survivor);
+  // Its sentinel has the same group name and the same peers' addresses, and may join them.
+  founded.sentinels.push_back(survivor);
+  hosts_[survivor].sentinel_group = founded.index;
   run_for(Seconds(70));  // longer than a hold
   check_promised(main_, survivor, "has met a new group at the addresses of its own");
-  const Hosts rebuilt = founded.nodes;
+  if (failed()) return;
+  shut_down(survivor);
+  stop_host(survivor);
+  main_.sentinels.clear();
   retire(founded);
   main_.nodes = nodes;
   main_.sentinels = sentinels;
-  for (const size_t host : rebuilt) {
+  std::iter_swap(main_.nodes.begin(), std::ranges::find(main_.nodes, survivor));
+  for (const size_t host : main_.nodes) {
     node(host).group = main_.index;
-    rebuild(host);
+    host == survivor ? regenerate_config(host) : rebuild(host);
   }
+  hosts_[survivor].has_sentinel_config = false;
   terms_.may_need_accept_loss = true;
 }
 

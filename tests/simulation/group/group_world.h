@@ -7,7 +7,7 @@
 // - A strict group obeys the rules in strict/invariants.h, and every node those of replication in ../node.
 // - Groups never mix: no node replicates from another group, or is reconfigured by that group's sentinels.
 // - No sentinel confirms a primary that a majority had replaced, votes twice in an epoch, or switches back and forth.
-// - A leader has the votes of a majority of the sentinels.
+// - A leader has the votes of a majority of the sentinels, and no sentinel floods the nodes with commands.
 // - A joined group elects its first primary once all nodes have started, keeps its ID, and has one primary per epoch.
 // - After each event, all members follow one primary, and all sentinels name it and know the members.
 #pragma once
@@ -101,6 +101,7 @@ class GroupWorld final : public NodeWorld {
     size_t nodes = 3, sentinels = 3;
     Persistence persistence = Persistence::aof;
     Millis down_after{0};
+    Millis newest_data_timeout{20000};  // in strict mode
     Seconds full_sync_delay{0};
     int full_sync_replicas = 0;  // repl-diskless-sync-max-replicas
     bool fast_down = false, guards_isolation = false;
@@ -135,6 +136,7 @@ class GroupWorld final : public NodeWorld {
     uint64_t majority_epoch_at_start = 0;   // the latest that a majority had saved when that process started
     bool served = false;                    // after its node's last turn
     std::pair<Instant, size_t> switches{};  // when its sentinel last switched, and how often at that instant
+    std::pair<Instant, size_t> commands{};  // how many its sentinel has sent to nodes since that instant
     size_t sentinel_group = 0;              // whose configuration its sentinel has
     uint64_t amnesias = 0;                  // how often that sentinel has lost its votes
 
@@ -250,6 +252,7 @@ class GroupWorld final : public NodeWorld {
   bool is_forgotten(size_t host) const;
   void introduce_forgotten_nodes();
   bool is_lost_voter(const RunId& id) const;
+  bool misses_a_stand_in() const;
   bool needs_operator();
   void accept_loss();
 
@@ -372,7 +375,7 @@ class GroupWorld final : public NodeWorld {
   };
   Storm storm_;
 
-  Invariants strict_{shape_.down_after, [this](const std::string& text) { fail(text); }};
+  Invariants strict_{shape_.down_after, shape_.newest_data_timeout, [this](const std::string& text) { fail(text); }};
   std::map<RunId, size_t> voter_owners_;
   Instant acknowledged_at_;  // the last write of the main group
 

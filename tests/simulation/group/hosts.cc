@@ -91,8 +91,10 @@ std::string GroupWorld::sentinel_template(size_t host, const Group& group) const
                   group.name, primary, shape_.down_after.count(), shape_.fast_down ? "yes" : "no");
   if (!shape_.recommended) text += fmt::format("sentinel failover-timeout {} 15000\n", group.name);
   if (shape_.fixed_ids) text += fmt::format("sentinel myid {:040}\n", host + 1);
-  if (options_.mistake == Mistake::recovers_at_once)
-    text += fmt::format("sentinel newest-data-timeout {} 0\n", group.name);
+  if (group.strict) {
+    const Millis timeout = options_.mistake == Mistake::recovers_at_once ? Millis(0) : shape_.newest_data_timeout;
+    text += fmt::format("sentinel newest-data-timeout {} {}\n", group.name, timeout.count());
+  }
   return text;
 }
 

@@ -124,13 +124,19 @@ void GroupWorld::restore_by_replacing_files() {
   if (restores && writes_at(primary_).contains(later_write)) fail("the restore at n{} was undone", host);
 }
 
-// DATASET RESTORE replaces the data of the whole group.
+// DATASET RESTORE replaces the data of the whole group, with or without the sentinels.
 void GroupWorld::restore_online() {
   const uint64_t replaced = last_write_;
   main_.promised = {++last_write_};
   note("n{} restores a backup", primary_);
+  for (const size_t host : chance(0.5) ? main_.sentinels : Hosts()) sentinel_at(host).crash();
   node(primary_).restore(last_write_);
   node(primary_).end_turn();
+  const auto has_backup = [&](size_t host) { return writes_at(host).contains(replaced + 1); };
+  if (!run_until(Seconds(10), [&] { return std::ranges::all_of(replicas(), has_backup); })) {
+    return fail("a replica refuses the restored data");
+  }
+  for (const size_t host : main_.sentinels) start_sentinel(host, main_);
   settle(main_);
   if (!failed() && *writes_at(primary_).begin() <= replaced) fail("the restore was undone");
 }

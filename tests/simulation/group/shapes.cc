@@ -37,6 +37,7 @@ GroupWorld::Shape GroupWorld::read_recommended_shape() {
           .sentinels = size,
           .persistence = node_has("appendonly") == "yes" ? aof : Persistence::none,
           .down_after = Millis(parse_int64(sentinel_has("down-after-milliseconds")).value()),
+          .newest_data_timeout = sentinel::Settings().waits_for_data(),
           .full_sync_delay = node::ReplicationOptions().diskless_delay,
           .full_sync_replicas = static_cast<int>(parse_int64(node_has("repl-diskless-sync-max-replicas")).value()),
           .fast_down = sentinel_has("fast-down") == "yes",

@@ -77,7 +77,8 @@ void GroupWorld::monitor_again(size_t host, size_t primary) {
   forget_sentinel_state(host);
   process.monitor_anew(main_.name, node(primary).address, static_cast<uint32_t>(majority_of(main_.sentinels.size())));
   const std::string settings[] = {"down-after-milliseconds", std::to_string(shape_.down_after.count()),
-                                  "failover-timeout", "15000"};
+                                  "failover-timeout",        "15000",
+                                  "newest-data-timeout",     std::to_string(shape_.newest_data_timeout.count())};
   process.perform(process.core().set(main_.name, settings, now()).actions);
   storm_.crashes_on_save = crashes_on_save;
 }
@@ -189,6 +190,14 @@ void GroupWorld::introduce_forgotten_nodes() {
 bool GroupWorld::is_lost_voter(const RunId& id) const {
   return std::ranges::none_of(
       main_.nodes, [&](size_t host) { return !node(host).up || (node(host).copy() == id && !is_forgotten(host)); });
+}
+
+// Returns whether a voter has crashed after it gave up the ID that the record names, so that no node stands in for that ID.
+bool GroupWorld::misses_a_stand_in() const {
+  const auto was_given_up = [this](const RunId& id) { return is_lost_voter(id) && !storm_.crashed_ids.contains(id); };
+  return !storm_.crashed_ids.empty() && std::ranges::any_of(main_.sentinels, [&](size_t host) {
+    return hosts_[host].record && std::ranges::any_of(hosts_[host].record->voters, was_given_up);
+  });
 }
 
 // Returns whether the storm has caused one of the two situations in which the manual prescribes ACCEPT-LOSS.

@@ -55,8 +55,10 @@ void GroupWorld::run_strict_storm() {
   }
   end_storm();
   terms_.clients_hurry = false;
-  if (!wait_for_write(std::max(now(), dns_down_until_) - now() + kUntilService) && !needs_operator()) {
-    fail("no write is acknowledged after the storm");
+  const bool serves = wait_for_write(std::max(now(), dns_down_until_) - now() + kUntilService);
+  if (!serves && !needs_operator()) {
+    const bool may_wait = misses_a_stand_in() && excuse("recovery_waits_for_a_former_id");
+    if (!may_wait || !wait_for_write(shape_.newest_data_timeout)) fail("no write is acknowledged after the storm");
   }
   settle(main_);
   if (failed()) return;
@@ -254,13 +256,15 @@ void GroupWorld::crash_together() {
   run_for(between(0, 900));
   const bool is_power_cut = chance(0.7), hits_all = chance(0.5), one_is_late = chance(0.15);
   const size_t late = any_of(main_.nodes);
+  // The default timeout takes minutes, which only a few histories can afford.
+  const Millis lateness = (chance(0.1) ? shape_.newest_data_timeout : Seconds(20)) + between(-5000, 10000);
   for (const size_t host : main_.nodes) {
     if (!hits_all && chance(0.3)) continue;
-    const Nanos down_for = one_is_late && host == late ? between(15000, 30000) : between(10, 4000);
+    const Nanos down_for = one_is_late && host == late ? lateness : between(10, 4000);
     crash_voter(host, is_power_cut ? Crash::power : Crash::killed, down_for);
     if (is_power_cut) restart_sentinel(sentinel_at(host), down_for);
   }
-  if (one_is_late) run_for(between(0, 28000));
+  if (one_is_late) run_for(chance(0.5) ? lateness : between(0, lateness.count()));
 }
 
 void GroupWorld::fill_disk(size_t host) {

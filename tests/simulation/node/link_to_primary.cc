@@ -131,6 +131,7 @@ void LinkToPrimary::acknowledge_ahead() {
 }
 
 void LinkToPrimary::process() {
+  if (node_.world().failed()) return;  // The stream may continue inside a command, and a crash would hide the seed.
   const Connection connection = connection_;
   const std::string input = std::exchange(input_, {});
   std::string_view unread = input;

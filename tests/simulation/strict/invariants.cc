@@ -129,7 +129,7 @@ bool Invariants::has_waited_for(const GroupRecord& former, uint64_t epoch, Insta
     for (const auto& [id, copy] : copies_) {
       if (!copy.fenced.contains(epoch) || (id != voter && !copy.former_ids.contains(voter))) continue;
       is_fenced = true;
-      has_waited |= id != voter && now - copy.started_at >= kNewestDataTimeout;
+      has_waited |= id != voter && now - copy.started_at >= newest_data_timeout_;
     }
     has_all &= is_fenced || copies_[voter].is_wiped;
   }

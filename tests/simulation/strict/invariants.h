@@ -36,10 +36,10 @@ class HoldfastNode;
 
 class Invariants {
  public:
-  static constexpr Seconds kNewestDataTimeout{20};
-
-  Invariants(Millis down_after, std::function<void(const std::string&)> fail)
-      : longest_unnoticed_(down_after + Seconds(2)), fail_(std::move(fail)) {}
+  Invariants(Millis down_after, Millis newest_data_timeout, std::function<void(const std::string&)> fail)
+      : longest_unnoticed_(down_after + Seconds(2)),
+        newest_data_timeout_(newest_data_timeout),
+        fail_(std::move(fail)) {}
 
   // --- Copies.
   void check_copy(const HoldfastNode& node);
@@ -117,6 +117,7 @@ class Invariants {
   void check_held(const HoldfastNode& primary, const GroupRecord& record, int64_t offset);
 
   const Millis longest_unnoticed_;  // down-after-milliseconds, and a ping period before and after it
+  const Millis newest_data_timeout_;
   std::function<void(const std::string&)> fail_;
   std::map<RunId, Copy> copies_;
   std::map<uint64_t, Epoch> epochs_;
