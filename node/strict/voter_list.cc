@@ -290,6 +290,12 @@ void VoterList::advance(Instant now) {
   partitioned_ = too_few && now - *short_of_voters_since_ >= kStall;
   if (too_few && !partitioned_) due(*short_of_voters_since_ + kStall);
   if (!next_) propose(lost, now);
+  // A voter can be dropped for its silence while it still counts as settled. It must be heard before it is added again, or
+  // the record would change back and forth without a pause.
+  for (const RunId& voter : lost) {
+    const auto copy = copies_.find(voter);
+    if (copy != copies_.end() && !published().has_voter(voter)) copy->second.stuck = true;
+  }
   if (!waits_since_) return;
   if (now - waits_since_->at >= kStall) stalled_ = true;
   if (!stalled_) due(waits_since_->at + kStall);

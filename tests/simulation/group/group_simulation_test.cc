@@ -75,11 +75,11 @@ TEST(GroupSimulation, OneFaultPausesTheRecommendedDeploymentBriefly) {
               {fill_primary_disk, "a primary with a full disk", Millis(1500)}};
   for (const auto& row : rows) {
     std::vector<Nanos> pauses;
-    for (uint64_t seed = 2; seed <= 80; seed += 2) {
-      const auto pause = GroupWorld(seed, false, {}).longest_pause_after(row.fault);
-      ASSERT_TRUE(pause) << row.name << ", seed " << seed;
-      pauses.push_back(*pause);
-    }
+    run_seeds(
+        {1, std::clamp<uint64_t>(seed_count(2000) / 10, 5, 40)},
+        [&](uint64_t seed, bool traced) { return GroupWorld(2 * seed, traced, {}).run(row.fault); },
+        [&](const GroupWorld::Outcome& outcome) { pauses.push_back(outcome.longest_pause); });
+    ASSERT_FALSE(pauses.empty()) << row.name;
     const Nanos median = percentile(pauses, 50);
     fmt::print("{}: {} ms, {} at most\n", row.name, count_ms(median), count_ms(pauses.back()));
     EXPECT_LE(median, row.median) << row.name;

@@ -45,6 +45,7 @@ class GroupWorld final : public NodeWorld {
     uint64_t acknowledged = 0, switches = 0;
     uint64_t epochs = 0, generations = 0, recoveries = 0;  // strict mode
     Syncs syncs;
+    Nanos longest_pause{0};  // without an acknowledged write, after a single fault
   };
   enum class SingleFault : uint8_t {
     kill_primary,
@@ -60,8 +61,7 @@ class GroupWorld final : public NodeWorld {
   // groups with drawn settings, and groups without sentinels.
   GroupWorld(uint64_t seed, bool traced, const Options& options);
   Outcome run();
-  // Injects only this fault, and returns how long no write was acknowledged. The result is empty if an invariant fails.
-  std::optional<Nanos> longest_pause_after(SingleFault fault);
+  Outcome run(SingleFault fault);  // injects only this fault
 
   // --- NodeWorld.
   void turn_ended(HoldfastNode& node) override;

@@ -356,14 +356,14 @@ void GroupWorld::fail_over_on_busy_disks(SentinelProcess& leader) {
 
 // --- One fault alone.
 
-std::optional<Nanos> GroupWorld::longest_pause_after(SingleFault fault) {
+GroupWorld::Outcome GroupWorld::run(SingleFault fault) {
   constexpr Seconds kWatched{8};
   clients_write();
   found_group();
   terms_.clients_hurry = true;
   run_for(Seconds(3));
-  if (failed()) return std::nullopt;
   using enum SingleFault;
+  terms_.is_strict_storm = fault == cut_all_power;  // It may lose the writes that were not synced.
   if (fault == kill_primary) kill(primary_);
   if (fault == isolate_primary) network().isolate(primary_);
   if (fault == kill_replica) kill(replicas().front());
@@ -372,11 +372,10 @@ std::optional<Nanos> GroupWorld::longest_pause_after(SingleFault fault) {
   for (const size_t host : fault == kill_all || fault == cut_all_power ? main_.nodes : Hosts()) {
     restart(host, fault == kill_all ? Crash::killed : Crash::power, Seconds(1));
   }
-  Nanos longest{0};
   for (const Instant begin = now(); now() < begin + kWatched; run_for(Millis(1))) {
-    longest = std::max(longest, now() - std::max(begin, acknowledged_at_));
+    outcome_.longest_pause = std::max(outcome_.longest_pause, now() - std::max(begin, acknowledged_at_));
   }
-  return failed() ? std::nullopt : std::optional(longest);
+  return finish(outcome_);
 }
 
 }  // namespace holdfast::simulation

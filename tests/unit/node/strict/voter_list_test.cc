@@ -69,6 +69,20 @@ TEST_F(VoterListTest, AVoterThatRepeatsAnOldOffsetIsDroppedUntilItCatchesUp) {
   EXPECT_EQ(voters_after(2, 200).size(), 3);
 }
 
+TEST_F(VoterListTest, ASilentVoterIsNotAddedAgainUntilItIsHeard) {
+  begin({kSelf, kA, kB});
+  ack(kA, 100);
+  ack(kB, 100);
+  list_->produced(200, now_);
+  look(VoterList::kStall);
+  save();
+  ASSERT_EQ(list_->record().voters.size(), 2);
+  EXPECT_EQ(list_->published(), list_->record());
+  ack(kA, 200);
+  ack(kB, 200);
+  EXPECT_EQ(list_->published().voters.size(), 3);
+}
+
 TEST_F(VoterListTest, VotersAreNotBlamedForThePrimarysDisk) {
   begin({kSelf, kA, kB}, true);
   list_->own_log(100);
