@@ -44,11 +44,13 @@ WORKLOADS = {
         ("HSET", "codes", -1, "old"), lambda i: [("HSET", "codes", i, 1), ("HGETDEL", "codes", "FIELDS", 1, i - 1)],
         ("HKEYS", "codes"), [f"{LAST}"]),
     "INCR and PEXPIRE": Workload(
-        ("SET", "rate:0", 5), lambda i: [("INCR", f"rate:{i}"), ("PEXPIRE", f"rate:{i}", 1)], ("KEYS", "rate:*"), []),
+        ("SET", "rate:0", 5), lambda i: [("INCR", f"rate:{i}"), ("PEXPIRE", f"rate:{i}", 1)],
+        ("EXISTS", *(f"rate:{i}" for i in range(STEPS))), 0),
     "HINCRBY and DEL": Workload(
         ("HSET", "stats", "old", 5), lambda i: [("DEL", "stats"), ("HINCRBY", "stats", i, 2), ("HINCRBY", "stats", "all", 3)],
         ("HMGET", "stats", "old", LAST - 1, LAST, "all"), [None, None, "2", "3"]),
-    "SET with an expiry": Workload(("SET", "page:0", "old"), lambda i: [("SET", f"page:{i}", 1, "PX", 1)], ("KEYS", "page:*"), []),
+    "SET with an expiry": Workload(
+        ("SET", "page:0", "old"), lambda i: [("SET", f"page:{i}", 1, "PX", 1)], ("EXISTS", *(f"page:{i}" for i in range(STEPS))), 0),
     "RENAME and DEL": Workload(
         ("RPUSH", "batch", "old"), lambda i: [("RPUSH", "batch", i), ("RENAME", "batch", f"batch:{i}"), ("DEL", f"batch:{i}")],
         ("KEYS", "batch*"), []),
@@ -84,6 +86,7 @@ def test_the_metadata_stays_level_during_an_outage(space: Workspace) -> None:
                 sites.wait_converged(paris)
                 poll(lambda: max(metadata_bytes(paris)) < level, 30, f"the metadata of {name} is pruned", 0.05)
             assert_results(paris)
+            assert paris("KEYS", "page:*") == ["page:0"]  # The peer knows only this one, and may have extended it.
             for node in paris.nodes:
                 assert node.stop() == 0
             paris.start().wait_whole()
@@ -92,6 +95,7 @@ def test_the_metadata_stays_level_during_an_outage(space: Workspace) -> None:
         sites.wait_settled()
         for site in sites:
             assert_results(site)
+            assert site("KEYS", "page:*") == site("KEYS", "rate:*") == []
         assert (paris.info()["site_syncs"], virginia.info()["site_syncs"]) == (0, syncs)
 
 
