@@ -43,10 +43,11 @@ std::string text_of_owners(const FileOwners& owners) {
   return text;
 }
 
+// Other loopback addresses stand for other hosts, whose primary may use the port that this node had before.
 std::optional<uint16_t> local_primary_port(const NodeOptions& options) {
   if (!options.replicaof) return std::nullopt;
   const std::string& host = options.replicaof->host;
-  const bool local = iequals(host, "localhost") || host == "::1" || host.starts_with("127.");
+  const bool local = iequals(host, "localhost") || host == "::1" || host == "127.0.0.1";
   return local ? std::optional(options.replicaof->port) : std::nullopt;
 }
 
