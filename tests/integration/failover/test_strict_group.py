@@ -146,7 +146,8 @@ def test_a_copy_of_a_voter_becomes_a_voter_of_its_own(space: Workspace, source: 
     voter = strict(original)["copy"]
     if source == "stopped replica":
         assert original.stop() == 0
-    shutil.copytree(original.folder, space.folder / "copy", ignore=shutil.ignore_patterns("*.tmp", "temp-*", "*.log"))
+    # With file-owners, a replica would leave its primary's files alone, and start as a new voter.
+    shutil.copytree(original.folder, space.folder / "copy", ignore=shutil.ignore_patterns("*.tmp", "temp-*", "*.log", "file-owners"))
     if source == "stopped replica":
         original = space.node(original.name, port=original.port)
         poll(lambda: original.info("replication")["master_link_status"] == "up", 20, "the original is back")

@@ -172,7 +172,7 @@ def test_clients_that_disturb_each_other_get_their_replies(space, seed):
     crowd.run(SECONDS)
     print(f"{crowd.came} clients, {crowd.replies} replies, {crowd.errors} of them errors, {crowd.heard} messages")
 
-    replica.client().replicaof("127.0.0.1", primary.port)
+    poll(lambda: replica.client().replicaof("127.0.0.1", primary.port), 20, "the replica is not loading, and follows the primary")
     poll(lambda: replica.info()["master_link_status"] == "up", 20, "the replica is in sync")
     until(lambda: [keys(node) for node in (primary, replica)], lambda both: both[0] == both[1], "both have the same keys")
     for node, before, memory in alone:

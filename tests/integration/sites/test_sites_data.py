@@ -433,7 +433,7 @@ def test_a_bulk_load_and_a_flush_beyond_the_limit_only_slow_down(space: Workspac
                 assert paris.info()["site_metadata_bytes"] < 1.2 * MB
             poll(lambda: virginia("DBSIZE") > 12_000, 20, "the keys have arrived")
             assert paris("FLUSHDB") == "OK"
-            assert paris.info()["site_metadata_bytes"] < 1.2 * MB
+            assert paris.info()["site_metadata_bytes"] < 1.5 * MB  # The keys that have metadata also get a clear.
         sites.wait_settled()
         assert virginia("KEYS", "k*") == []
         assert not load.errors and identities(sites) == before
