@@ -86,7 +86,7 @@ def test_a_group_runs_by_its_units_and_lives_through_an_upgrade(new_machine):
     assert machine.run("dpkg-query -W -f '${Version}' holdfast").split("+git")[0] == PROJECT_VERSION
     for command in ("holdfast-node --version", "holdfast-sentinel --version", "redis-cli info server", "redis-cli -p 26379 info server"):
         assert re.search(rf"holdfast[\w-]*[=: ]{re.escape(PROJECT_VERSION)}\b", machine.run(command)), command
-    poll(lambda: f" {PROJECT_VERSION} " in machine.run("holdfast-sentinel --status", check=False), 20, "the nodes' version", 0.5)
+    poll(lambda: PROJECT_VERSION in machine.run("holdfast-sentinel --status", check=False).split(), 20, "the nodes' version", 0.5)
 
     # All were restarted at once, so the other node may have taken over. A replica without a link gives no backup.
     poll(lambda: re.search("role:master|master_link_status:up", ask("info replication")), 60, "the node is back in its group", 0.2)
