@@ -1,6 +1,6 @@
 # The release gate, which tests the programs that a release ships. CMakeLists.txt explains step().
 #
-# To end within 150 minutes on two cores, it compiles only this version and the previous one, and does most of its other computing
+# To save time on two cores, it compiles only this version and the previous one, and does most of its other computing
 # while servers wait. Whatever needs a further build, such as a sanitizer, is a job in search_jobs.py.
 
 # build/guided has the programs that a release ships. Before the profile changes a few of their directories, the step keeps a copy
