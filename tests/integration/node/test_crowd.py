@@ -164,7 +164,6 @@ def test_clients_that_disturb_each_other_get_their_replies(space, seed):
     primary = space.node("primary", conf)
     primary.client().execute_command("FUNCTION", "LOAD", LIBRARY)
     replica = space.node("replica", conf + f"replicaof 127.0.0.1 {primary.port}\n")
-    nodes = [primary, replica]
     poll(lambda: replica.info()["master_link_status"] == "up", 20, "the replica is in sync")
     alone = [(node, counters(node), emptied(node)) for node in (primary, replica)]
 
