@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/sites/pruning.h"
-
 namespace holdfast::node::sites {
 
 namespace {
@@ -28,47 +26,59 @@ Exchange::Exchange(SiteContext& site, std::string_view peer, const ConnectionPai
       version_(pair.version),
       lag_(lag),
       started_(site.env.now()),
-      batch_round_(site.state.round) {
+      batch_round_(site.state.round),
+      had_room_at_(started_) {
   site_.edits.outboxes.push_back(&outbox_);
   site_.mesh.link_opened(peer_writer_);
+  site_.mesh.joined_circle(peer_writer_);
 }
 
 Exchange::~Exchange() {
   std::erase(site_.edits.outboxes, &outbox_);
   site_.mesh.link_closed(peer_writer_);
+  if (is_in_circle_) site_.mesh.left_circle(peer_writer_);
 }
 
 void Exchange::resend() {
   outbox_.restart();
   batch_round_ = site_.state.round;
   reports_version_ = flushes_version_ = 0;
+  sent_exposures_.reset();
 }
 
-bool Exchange::is_working() const { return caught_up_ && site_.env.now() - received_at_ < Mesh::kLongestSilence; }
+bool Exchange::is_working() const {
+  return caught_up_ && is_in_circle_ && site_.env.now() - received_at_ < Mesh::kLongestSilence;
+}
 
-bool Exchange::keeps_up() const { return lag_.lag(site_.env.now()) < Pruner::kOverdueAfter; }
+// Returns whether there is room for a packet. A peer that takes nothing, as with a full disk, is as good as absent.
+bool Exchange::track_room() {
+  const bool has_room = site_.env.has_room(output_);
+  if (has_room) had_room_at_ = site_.env.now();
+  const bool is_in_circle = site_.env.now() - had_room_at_ < Mesh::kLongestSilence;
+  if (std::exchange(is_in_circle_, is_in_circle) != is_in_circle)
+    is_in_circle ? site_.mesh.joined_circle(peer_writer_) : site_.mesh.left_circle(peer_writer_);
+  return has_room;
+}
 
 bool Exchange::send() {
   const SiteState& state = site_.state;
   const Instant now = site_.env.now();
   if (version_ < state.oldest_protocol()) return false;  // The machine closes such a site link.
+  const bool has_room = track_room();
   // While rounds continue through a third site, the outbox of a slow site link would collect names without bound.
   if (batch_round_ <= state.horizon()) resend();
   // During a catch-up, relayed and evicted keys would take more memory in each outbox than in the metadata.
-  if (outbox_.within_batch() || !site_.env.has_room(output_))
+  if (outbox_.within_batch() || !has_room)
     outbox_.limit(std::max(site_.options.metadata_limit / 2, site_.options.packet_bytes));
   const bool has_new_reports = reports_version_ != site_.rounds.reports_version();
   const bool wants_probe = lag_.poll(now);
   publications_.send_due();
   if (!has_unsent() && !has_new_reports && !wants_probe && !owes_acknowledgement_ && now < heartbeat_at_) return false;
-  if (!site_.env.has_room(output_)) return false;
+  if (!has_room || !site_.env.has_room(output_)) return false;  // The publications may have taken it.
 
   if (!outbox_.within_batch()) {
     begin_batch(has_new_reports);
-    if (wants_probe) {
-      lag_.probe_begun(now);
-      probed_ = state.clock.latest();
-    }
+    if (wants_probe) lag_.probe_begun(now);
     batch_is_probe_ |= wants_probe;
   }
   const std::string keys = outbox_.take(site_.store, state.horizon(), site_.options.packet_bytes);
@@ -84,8 +94,13 @@ bool Exchange::send() {
     packet.flushes = std::exchange(batch_flushes_, {});
   }
   if (sent_term_ends_ != state.term_ends) packet.term_ends = sent_term_ends_ = state.term_ends;
+  if (version_ >= kFirstVersionWithConfirmations && sent_received_ != state.received) {
+    sent_received_ = state.received;
+    for (const Received& each : state.received) packet.received.push_back({each.writer, each.time});
+  }
   packet.is_probe = packet.ends_batch && std::exchange(batch_is_probe_, false);
   packet.routing = routing(packet);
+  packet.confirmation = confirmation(packet.ends_batch);
   note_progress(packet);
   if (carries_changes(packet)) latest_sent_ = std::max(latest_sent_, packet.clock);
   site_.send(output_, std::move(packet));
@@ -99,6 +114,13 @@ void Exchange::begin_batch(bool has_new_reports) {
   publications_.begin_batch();
   batch_round_ = site_.state.round;
   batch_written_ = site_.edits.last_written;
+  batch_exposures_ = site_.mesh.exposures();
+  if (site_.is_stalled()) batch_confirmation_.sent = site_.state.clock.issue(site_.clock.now());
+  // This batch has whatever merging the confirmed one has caused.
+  if (unconfirmed_ && unconfirmed_->saves <= site_.durable_saves) {
+    batch_confirmation_.confirmed = unconfirmed_->sent;
+    unconfirmed_.reset();
+  }
   reports_version_ = site_.rounds.reports_version();
   if (std::exchange(flushes_version_, site_.flushes_version) != site_.flushes_version)
     batch_flushes_ = site_.state.flushes;
@@ -109,14 +131,29 @@ void Exchange::begin_batch(bool has_new_reports) {
     std::erase_if(batch_reports_, [&](const auto& each) { return each.first != site_.state.name; });
 }
 
-Routing Exchange::routing(const Packet& packet) {
+Routing Exchange::routing(const Packet& packet) const {
   Routing routing{site_.mesh.is_steady(), packet.ends_batch ? batch_written_ : 0};
   if ((!packet.keys.empty() || !packet.flushes.empty()) && site_.mesh.seen().size() > 1)
     routing.after = site_.mesh.seen();
   routing.relays = site_.edits.relays;
-  // A slow peer would send ever more, and miss the removals again. Nothing settles while the rounds are held.
-  routing.wants_scan = (keeps_up() || !site_.rounds.holds()) && outbox_.take_lost_removal();
   return routing;
+}
+
+Confirmation Exchange::confirmation(bool ends_batch) {
+  Confirmation confirmation = ends_batch ? batch_confirmation_ : Confirmation();
+  if (sent_exposures_ == site_.mesh.exposures()) confirmation.circle = site_.mesh.circle_of(site_.edits.writer);
+  if (ends_batch) sent_exposures_ = batch_exposures_;
+  return site_.is_stalled() && version_ >= kFirstVersionWithConfirmations ? confirmation : Confirmation();
+}
+
+// A peer with another circle exposes only what it has, and tells its other peers itself.
+void Exchange::take_confirmation(const Packet& packet) {
+  confirmed_ = std::max(confirmed_, packet.confirmation.confirmed);
+  if (!is_in_circle_) {
+    if (!packet.keys.empty()) site_.mesh.expose();
+  } else if (site_.is_stalled() && packet.confirmation.circle != site_.mesh.circle_of(site_.edits.writer)) {
+    site_.prune_afresh();
+  }
 }
 
 Result<Exchange::Reception> Exchange::receive(const Packet& packet) {
@@ -124,6 +161,7 @@ Result<Exchange::Reception> Exchange::receive(const Packet& packet) {
   site_.rounds.heard_from(peer_);
   received_at_ = site_.env.now();
   awaited_.clear();
+  if (!packet.received.empty()) peer_has_received_ = packet.received;
   if (packet.routing.wants_scan) outbox_.scan_again();
   peer_mesh_is_steady_ = packet.routing.mesh_is_steady;
   site_.clock.confirm(to_wall(packet.clock));
@@ -135,10 +173,8 @@ Result<Exchange::Reception> Exchange::receive(const Packet& packet) {
   }
   if (!reception.taken) return reception;
   owes_acknowledgement_ |= packet.is_probe;
-  if (packet.acknowledges_probe) {
-    lag_.acknowledged(site_.env.now());
-    acknowledged_ = probed_;
-  }
+  if (packet.acknowledges_probe) lag_.acknowledged(site_.env.now());
+  take_confirmation(packet);
   note_progress(packet);
   return reception;
 }
@@ -205,10 +241,11 @@ void Exchange::merge(const Packet& packet) {
   const bool refuses_evictions = site_.options.never_evicts && !caught_up_;
   Decoder keys(packet.keys);
   for (KeyChange change; read_key_change(keys, site_.store.databases(), change);) {
-    KeyEditor(site_.edits, change.key, wall).merge(change, &outbox_, refuses_evictions);
+    KeyEditor(site_.edits, change.key, wall).merge(change, &outbox_, refuses_evictions, peer_has_received_);
   }
   merge_flushes(packet.flushes);
   caught_up_ |= packet.ends_batch;
+  if (!unconfirmed_ && packet.confirmation.sent != 0) unconfirmed_ = {packet.confirmation.sent, site_.edits.saves};
   if (packet.routing.relays) site_.mesh.relayed(packet.routing.after);
   if (packet.ends_batch) site_.mesh.batch_merged(peer_writer_, packet.routing.written);
   for (const auto& [site, report] : packet.reports) {

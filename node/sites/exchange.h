@@ -39,10 +39,10 @@ class Exchange {
   bool is_working() const;
   bool can_continue() const { return !awaited_.empty() && !site_.mesh.awaits(awaited_); }
   bool peer_mesh_is_steady() const { return peer_mesh_is_steady_; }
-  // Returns a time before which the peer has merged this site's changes.
-  HybridTime acknowledged() const { return acknowledged_; }
-  // Returns whether the peer merges them soon enough for healthy rounds.
-  bool keeps_up() const;
+  // See pruning.h for these two.
+  bool is_in_circle() const { return is_in_circle_; }
+  // Returns a time before which the peer has confirmed this site's changes.
+  HybridTime confirmed() const { return confirmed_; }
   bool caught_up() const { return caught_up_; }
   bool has_unsent() const {
     return !outbox_.empty() || !publications_.empty() || flushes_version_ != site_.flushes_version;
@@ -50,8 +50,17 @@ class Exchange {
   size_t outbox_bytes() const { return outbox_.memory(); }
 
  private:
+  // A batch of the peer, which is confirmed once this site's saves up to then are durable.
+  struct MergedBatch {
+    HybridTime sent = 0;
+    uint64_t saves = 0;
+  };
+
+  bool track_room();
   void begin_batch(bool has_new_reports);
-  Routing routing(const Packet& packet);
+  Routing routing(const Packet& packet) const;
+  Confirmation confirmation(bool ends_batch);
+  void take_confirmation(const Packet& packet);
   Result<> check(const Packet& packet) const;
   bool waits_for_earlier_writes(const Packet& packet);
   Reception merge_if_possible(const Packet& packet);
@@ -72,6 +81,8 @@ class Exchange {
   Reports batch_reports_;
   Flushes batch_flushes_;
   TermEnds sent_term_ends_;
+  std::vector<Received> sent_received_;
+  std::vector<Written> peer_has_received_;
   bool batch_is_probe_ = false;
   uint64_t reports_version_ = 0, flushes_version_ = 0;
   Instant heartbeat_at_;
@@ -79,7 +90,13 @@ class Exchange {
   bool owes_acknowledgement_ = false;
   bool caught_up_ = false;
   HybridTime batch_written_ = 0;  // this writer's last write before the batch
-  HybridTime probed_ = 0, acknowledged_ = 0;
+  bool is_in_circle_ = true;
+  Instant had_room_at_;
+  Confirmation batch_confirmation_;  // the times for the end of the batch
+  // The exposures of the mesh when the batch began, and when the last complete one did.
+  std::optional<uint64_t> batch_exposures_, sent_exposures_;
+  std::optional<MergedBatch> unconfirmed_;
+  HybridTime confirmed_ = 0;
   Instant received_at_;
   std::optional<Instant> out_of_order_since_;
   std::vector<Written> awaited_;  // by the packet that was not taken

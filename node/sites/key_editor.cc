@@ -32,10 +32,9 @@ KeyEditor::KeyEditor(EditContext& context, Key key, WallTime wall)
   is_new_ = bytes.empty();
   if (is_new_) {
     header_.expiry = store_.expiry();
-    if (context_.stall.now != 0 && !store_.type()) header_.string.born = context_.stall.now;
+    if (context_.prunable_since != 0 && !store_.type()) header_.string.changed_at = context_.prunable_since;
   } else {
     load_header(bytes, horizon_, header_);
-    header_.string.born = context_.stall.keep(header_.string.born);
   }
 }
 
@@ -44,6 +43,7 @@ KeyEditor::~KeyEditor() {
     for (Outbox* outbox : context_.outboxes) outbox->add(key_, {});
   }
   if (!changed_) return;
+  note_time_of_change(header_.string);
   ++context_.saves;
   context_.scratch.clear();
   put_header(context_.scratch, header_);
@@ -56,7 +56,7 @@ KeyEditor::~KeyEditor() {
 }
 
 void KeyEditor::opened_late(bool key_existed) {
-  if (is_new_) header_.string.born = key_existed ? 0 : context_.stall.now;
+  if (is_new_) header_.string.changed_at = key_existed ? 0 : context_.prunable_since;
 }
 
 HybridTime KeyEditor::issue_time() { return context_.last_written = context_.state.clock.issue(wall_); }
@@ -75,9 +75,14 @@ CellMetadata KeyEditor::load(Cell cell) {
 CellMetadata KeyEditor::load_to_change(Cell cell) {
   CellMetadata metadata = load(cell);
   if (cell.type == CellType::string) return metadata;
-  const bool is_new = context_.stall.now != 0 && metadata.empty() && (cleared_ || !store_.value(cell));
-  metadata.born = is_new ? context_.stall.now : context_.stall.keep(metadata.born);
+  if (context_.prunable_since != 0 && metadata.empty() && (cleared_ || !store_.value(cell)))
+    metadata.changed_at = context_.prunable_since;
   return metadata;
+}
+
+void KeyEditor::note_time_of_change(CellMetadata& metadata) const {
+  const bool is_prunable = context_.prunable_since != 0 && metadata.changed_at >= context_.prunable_since;
+  metadata.changed_at = is_prunable ? context_.state.clock.latest() : 0;
 }
 
 void KeyEditor::note_string_change() {
@@ -92,6 +97,7 @@ void KeyEditor::save(Cell cell, CellMetadata metadata) {
   }
   changed_ = true;
   header_.types_written |= bit_of(cell.type);
+  note_time_of_change(metadata);
   ++context_.saves;
   context_.scratch.clear();
   if (!metadata.empty()) put_metadata(context_.scratch, metadata);
@@ -114,14 +120,13 @@ void KeyEditor::write(Cell cell, bool removes) {
   }
   // Only a push creates a list's element, so there is no need to look it up.
   CellMetadata metadata = cell.type == CellType::list ? load(cell) : load_to_change(cell);
-  metadata.born = context_.stall.keep(metadata.born);
   add_put(metadata, removes);
   save(cell, std::move(metadata));
 }
 
 std::string KeyEditor::push(ListEnd end) {
   std::string position = pushed_position(end, context_.state.clock.issue(wall_), context_.writer);
-  CellMetadata metadata{.born = context_.stall.now};
+  CellMetadata metadata{.changed_at = context_.prunable_since};
   add_put(metadata, false);
   save({CellType::list, position}, std::move(metadata));
   return position;

@@ -14,6 +14,7 @@
 
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,15 +27,6 @@
 
 namespace holdfast::node::sites {
 
-// The time for which the current round has been overdue. Both times are 0 while it is not. See pruning.h.
-struct Stall {
-  HybridTime began = 0;
-  HybridTime now = 0;  // It moves only when a site link has closed.
-
-  // Returns the time if it belongs to this stall, and otherwise 0.
-  HybridTime keep(HybridTime born) const { return began != 0 && born >= began ? born : 0; }
-};
-
 // What the editors of one primary share.
 struct EditContext {
   SiteStore& store;
@@ -46,7 +38,8 @@ struct EditContext {
   std::vector<Outbox*> outboxes;
   std::string scratch;
   bool relays = true;  // Merged changes go to the other peers; see mesh.h.
-  Stall stall;
+  // It is 0 unless the current round is overdue. Only what has been created since can be pruned. See pruning.h.
+  HybridTime prunable_since = 0;
   HybridTime last_written = 0;  // the time of this writer's last put or increment
   uint64_t saves = 0;           // of headers and cells
   RecentReads reads{store};
@@ -89,8 +82,10 @@ class KeyEditor {
   void reset_tally(Cell cell);
 
   // Merges a change into the metadata and the value. Whatever was new is relayed to all outboxes except `source`.
-  // With `refuses_evictions`, this site cancels every eviction of a key that has not expired.
-  void merge(const KeyChange& theirs, const Outbox* source, bool refuses_evictions = false);
+  // With `refuses_evictions`, this site cancels every eviction of a key that has not expired. The sender had
+  // `received` at least those writes.
+  void merge(const KeyChange& theirs, const Outbox* source, bool refuses_evictions = false,
+             std::span<const Written> received = {});
 
   // Merges the clear that a recent flush of the key's database stands for, unless the key has a later one.
   void merge_flush();
@@ -105,8 +100,9 @@ class KeyEditor {
   HybridTime issue_time();
   bool is_expired(std::optional<WallTime> expiry) const;
   CellMetadata load(Cell cell);
-  // Also notes the stall in which a missing cell gets its first metadata. The cell must not have changed yet.
+  // Also notes that a missing cell without metadata can be pruned. The cell must not have changed yet.
   CellMetadata load_to_change(Cell cell);
+  void note_time_of_change(CellMetadata& metadata) const;
   void save(Cell cell, CellMetadata metadata);
   void note_string_change();
   void write(Cell cell, bool removes);
@@ -122,6 +118,8 @@ class KeyEditor {
     bool evicts = false;        // Its eviction is new here.
     bool missed_clear = false;  // The peer did not have this site's clear.
     bool restores = false;      // This site cancels that eviction, or another one that it has just heard of.
+    std::span<const Written> received;
+    std::optional<CellType> type;  // of the key at the peer, if the change has a value
   };
   bool cancels_eviction(const Merge& merge, bool always);
   void merge_expiry(const KeyHeader& theirs);
@@ -134,8 +132,8 @@ class KeyEditor {
   void restore(CellMetadata& metadata);
   void store_value(Cell cell, std::optional<std::string_view> value);
   void remove_deleted_document();
-  void end_replaced_types();
-  void resolve_types();
+  void end_replaced_types(const Merge& merge);
+  void resolve_types(const Merge& merge);
 
   EditContext& context_;
   const Key key_;

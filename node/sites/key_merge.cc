@@ -22,7 +22,8 @@ HybridTime last_write(const CellMetadata& metadata) {
 
 }  // namespace
 
-void KeyEditor::merge(const KeyChange& theirs, const Outbox* source, bool refuses_evictions) {
+void KeyEditor::merge(const KeyChange& theirs, const Outbox* source, bool refuses_evictions,
+                      std::span<const Written> received) {
   source_ = source;
   const bool existed = store_.type().has_value();
   merge_flush();
@@ -30,6 +31,7 @@ void KeyEditor::merge(const KeyChange& theirs, const Outbox* source, bool refuse
   const SiteState& state = context_.state;
   const bool clears = header.clear > header_.clear && state.is_recent(header.clear->round);
   Merge merge{theirs, header.eviction > header_.eviction && state.is_recent(header.eviction->round)};
+  merge.received = received;
   merge.missed_clear = header_.clear > header.clear && state.is_recent(header_.clear->round);
   // If the clears differ, the values may have been deleted before they were evicted.
   merge.restores = header.is_evicted() && !clears && !merge.missed_clear && cancels_eviction(merge, refuses_evictions);
@@ -48,11 +50,12 @@ void KeyEditor::merge(const KeyChange& theirs, const Outbox* source, bool refuse
   HybridTime last_use = header.expiry_stamp ? header.expiry_stamp->time : 0;
   theirs.for_each_cell([&](const CellChange& cell) {
     merge_cell(cell, merge);
+    if (cell.value || cell.metadata.has_increments()) merge.type = cell.cell.type;
     last_use = std::max(last_use, last_write(cell.metadata));
   });
   if (merge.evicts) merge.restores ? restore_old_values() : context_.note_eviction(key_);
   remove_deleted_document();
-  if (!other_types_.empty()) resolve_types();
+  if (!other_types_.empty()) resolve_types(merge);
   if (changed_ && store_.type() && store_.expiry() != header_.expiry) store_.set_expiry(header_.expiry);
   // A catch-up can bring a whole cache at once. If those keys all looked new, they would displace the ones in use here.
   if (!existed && store_.type()) store_.set_idle(wall_ - to_wall(last_use));
@@ -229,9 +232,10 @@ void KeyEditor::remove_deleted_document() {
   source_ = nullptr;
 }
 
-// A value whose removal was pruned must not win against the one that replaced it, or both would be lost. A writer that has
-// given the key another type has lost all of its earlier values, so those end here without waiting for that news.
-void KeyEditor::end_replaced_types() {
+// A value whose removal was pruned must not win against the one that replaced it, or both would be lost. A primary at which
+// the key has another type has lost all values that it had written or received before, so those end here without waiting for
+// that news.
+void KeyEditor::end_replaced_types(const Merge& merge) {
   CellList cells = store_.cells_with_metadata();
   cells.add(kStringCell);
   // Visits the writes that make up a cell's value. A restoration says nothing about its writer's clients, and a put of
@@ -253,9 +257,12 @@ void KeyEditor::end_replaced_types() {
   for (const Cell cell : cells) {
     CellMetadata metadata = load(cell);
     size_t writes = 0, replaced = 0;
-    for_each_write(metadata, [&](WriterId writer, HybridTime) {
+    for_each_write(metadata, [&](WriterId writer, HybridTime time) {
+      const auto covers = [&](const Written& each) { return each.writer == writer && time <= each.time; };
+      const bool peer_has_replaced =
+          merge.type && merge.type != cell.type && std::ranges::any_of(merge.received, covers);
       ++writes;
-      replaced += writer != 0 && last_writes[writer].second != cell.type ? 1 : 0;
+      replaced += writer != 0 && (last_writes[writer].second != cell.type || peer_has_replaced) ? 1 : 0;
     });
     if (replaced == 0 || replaced < writes) continue;
     if (metadata.put) metadata.end_put(Fate::removed);
@@ -271,8 +278,8 @@ void KeyEditor::end_replaced_types() {
 }
 
 // The losing cells are removed by writes of this site, which the source needs too.
-void KeyEditor::resolve_types() {
-  end_replaced_types();
+void KeyEditor::resolve_types(const Merge& merge) {
+  end_replaced_types(merge);
   const auto lose = [&](Cell cell) {
     remove(cell);
     source_ = nullptr;

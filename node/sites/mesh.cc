@@ -22,8 +22,12 @@ void Mesh::link_closed(WriterId peer) {
   for (std::vector<Written>* list : {&merged_, &seen_}) {
     if (const auto at = std::ranges::find(*list, peer, &Written::writer); at != list->end()) list->erase(at);
   }
-  ++closed_links_;
   complete_since_.reset();
+}
+
+void Mesh::left_circle(WriterId peer) {
+  circle_ -= peer;
+  expose();
 }
 
 void Mesh::batch_merged(WriterId peer, HybridTime written) {

@@ -25,7 +25,6 @@ class Mesh {
 
   void link_opened(WriterId peer);
   void link_closed(WriterId peer);
-  uint64_t closed_links() const { return closed_links_; }
   void batch_merged(WriterId peer, HybridTime written);
   // A packet may have brought these writes through a third site.
   void relayed(const std::vector<Written>& writes);
@@ -36,11 +35,21 @@ class Mesh {
   // Returns whether one of these writes has yet to arrive on its site link.
   bool awaits(const std::vector<Written>& writes) const;
 
+  // --- The circle; see pruning.h.
+  void joined_circle(WriterId peer) { circle_ += peer; }
+  void left_circle(WriterId peer);
+  // Returns a number that is the same for all writers with the same circle.
+  uint64_t circle_of(WriterId own) const { return circle_ + own; }
+  // Some values that this site has may also be outside its circle.
+  void expose() { ++exposures_; }
+  uint64_t exposures() const { return exposures_; }
+
  private:
   void note_seen(const Written& written);
 
   std::vector<Written> merged_, seen_;
-  uint64_t closed_links_ = 0;
+  uint64_t circle_ = 0;  // the sum of the peers' IDs
+  uint64_t exposures_ = 0;
   View view_ = 0;
   std::optional<Round> complete_since_;
   bool steady_ = false;

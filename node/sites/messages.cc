@@ -41,6 +41,14 @@ void put_body(std::string& to, const Status& status) {
   status.term_ends.put(to);
 }
 
+void put_writes(std::string& to, const std::vector<Written>& writes) {
+  put_number(to, writes.size());
+  for (const Written& written : writes) {
+    put_word(to, written.writer);
+    put_number(to, written.time);
+  }
+}
+
 void put_body(std::string& to, const Packet& packet) {
   put_number(to, packet.round);
   put_number(to, packet.highest_round - packet.round);
@@ -56,13 +64,14 @@ void put_body(std::string& to, const Packet& packet) {
   put_number(to, packet.routing.mesh_is_steady);
   put_version_2_until(to, packet.highest_round);
   put_number(to, packet.routing.written);
-  put_number(to, packet.routing.after.size());
-  for (const Written& written : packet.routing.after) {
-    put_word(to, written.writer);
-    put_number(to, written.time);
-  }
+  put_writes(to, packet.routing.after);
   put_number(to, packet.routing.wants_scan);
   put_number(to, packet.routing.relays);
+  if (packet.confirmation == Confirmation() && packet.received.empty() && packet.flushes.empty()) return;
+  put_word(to, packet.confirmation.circle);
+  put_number(to, packet.confirmation.sent);
+  put_number(to, packet.confirmation.confirmed);
+  put_writes(to, packet.received);
   for (const auto& [db, flush] : packet.flushes) {
     put_number(to, db);
     put_number(to, flush.time);
@@ -134,12 +143,17 @@ bool is_acceptable(const CellChange& change, const Packet& packet, const SiteSto
   return change.cell.type != CellType::set || change.value->empty();
 }
 
+std::vector<Written> read_writes(Decoder& from, size_t most) {
+  std::vector<Written> writes(from.up_to(most));
+  for (Written& written : writes) written = {from.word(), from.number()};
+  return writes;
+}
+
 Routing read_routing(Decoder& from, const Packet& packet) {
   Routing routing{from.flag()};
   from.round();  // See put_version_2_until().
   routing.written = from.up_to(packet.clock);
-  routing.after.resize(from.up_to(kMaxMembers));
-  for (Written& written : routing.after) written = {from.word(), from.number()};
+  routing.after = read_writes(from, kMaxMembers);
   routing.wants_scan = from.flag();
   routing.relays = from.flag();
   return routing;
@@ -162,6 +176,10 @@ Packet read_packet(Decoder& from, const SiteStore& store) {
     packet.term_ends = TermEnds::read(from);
   }
   if (from.has_more()) packet.routing = read_routing(from, packet);
+  if (from.has_more()) {
+    packet.confirmation = {from.word(), from.up_to(packet.clock), from.up_to(kLargestCount)};
+    packet.received = read_writes(from, kMaxReceived);
+  }
   while (from.has_more()) {
     const auto db = static_cast<int>(from.up_to(store.databases() - 1));
     const Flush flush{from.number(), from.round()};

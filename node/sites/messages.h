@@ -77,8 +77,17 @@ struct Routing {
   bool mesh_is_steady = false;  // see mesh.h
   HybridTime written = 0;       // At the end of a batch, the sender's writes up to this time have been sent.
   std::vector<Written> after;   // what the sender has merged from other sites
-  bool wants_scan = false;      // The sender has pruned a removal without sending it.
+  bool wants_scan = false;      // The sender runs 0.6.0, and has pruned a removal without sending it.
   bool relays = false;          // The sender also passes on those other writes, so there is no need to wait for them.
+};
+
+// The part of a packet that lets its receiver prune. It is empty unless the sender is in a stall. See pruning.h.
+struct Confirmation {
+  uint64_t circle = 0;  // It is 0 until the sender has sent everything that may also be outside its circle.
+  // These two are set only at the end of a batch.
+  HybridTime sent = 0;       // The sender's changes before this time have been sent.
+  HybridTime confirmed = 0;  // the receiver's last `sent` up to which everything is durable at the sender's site
+  bool operator==(const Confirmation&) const = default;
 };
 
 struct Packet {
@@ -93,7 +102,10 @@ struct Packet {
   bool acknowledges_probe = false;
   TermEnds term_ends;  // only if they have changed since the previous packet
   Routing routing;
-  Flushes flushes;  // like the reports; since version 3
+  // The rest exists since version 3.
+  Flushes flushes;  // like the reports
+  Confirmation confirmation;
+  std::vector<Written> received;  // SiteState::received, only if it has changed since the previous packet
 };
 
 struct SnapshotPiece {

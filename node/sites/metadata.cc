@@ -28,7 +28,7 @@ constexpr uint64_t kTypeBits = 0x3f, kCellParts = 0x3f, kHeaderParts = 2 * kEvic
 // Merge version 2 has added these parts of a cell, whose bits begin at different places in a cell's entry and in a header.
 enum NewParts : uint8_t { kPutIsNotFloor = 1, kHasRareParts = 2, kPutRemoves = 4 };
 constexpr int kShiftInCell = 3, kShiftInHeader = 12;
-enum RareParts : uint8_t { kFloor = 1, kEnded = 2, kPutIsImplied = 4, kBorn = 8, kRareParts = 15 };
+enum RareParts : uint8_t { kFloor = 1, kEnded = 2, kPutIsImplied = 4, kChangedAt = 8, kRareParts = 15 };
 enum EndedParts : uint8_t { kWasEvicted = 1, kEndedRemoves = 2, kEndedIsImplied = 4, kEndedParts = 7 };
 
 // The count of increments is followed by a number that says how their sum is written.
@@ -115,7 +115,7 @@ void read_tallies(Decoder& from, CellMetadata& metadata) {
 void put_rare_parts(std::string& to, const CellMetadata& metadata, unsigned parts) {
   put_number(to, parts);
   if (parts & kFloor) put_stamp(to, metadata.floor);
-  if (parts & kBorn) put_number(to, metadata.born);
+  if (parts & kChangedAt) put_number(to, metadata.changed_at);
   if (parts & kEnded) put_number(to, metadata.ended.size());
   for (const Put& put : metadata.ended) {
     put_number(to, (put.fate == Fate::evicted ? kWasEvicted : 0) | (put.removes ? kEndedRemoves : 0) |
@@ -127,7 +127,7 @@ void put_rare_parts(std::string& to, const CellMetadata& metadata, unsigned part
 void read_rare_parts(Decoder& from, CellMetadata& metadata) {
   const uint64_t parts = from.up_to(kRareParts);
   if (parts & kFloor) metadata.floor = read_stamp(from);
-  if (parts & kBorn) metadata.born = from.number();
+  if (parts & kChangedAt) metadata.changed_at = from.number();
   if (metadata.put) metadata.put->implied = (parts & kPutIsImplied) != 0;
   for (uint64_t left = parts & kEnded ? from.number() : 0; left > 0 && from.ok(); --left) {
     const uint64_t flags = from.up_to(kEndedParts);
@@ -145,7 +145,7 @@ void put_cell_parts(std::string& to, const CellMetadata& metadata, unsigned part
   const bool put_is_floor = put && put->stamp == metadata.floor;
   const unsigned rare = (metadata.floor.time != 0 && !put_is_floor ? kFloor : 0) |
                         (metadata.ended.empty() ? 0 : kEnded) | (put && put->implied ? kPutIsImplied : 0) |
-                        (metadata.born != 0 ? kBorn : 0);
+                        (metadata.changed_at != 0 ? kChangedAt : 0);
   if (put) parts |= kPut | ((put_is_floor ? 0 : kPutIsNotFloor) | (put->removes ? kPutRemoves : 0)) << shift;
   put_number(to, parts | (metadata.tallies.empty() ? 0 : kTallies) | (rare != 0 ? kHasRareParts << shift : 0));
   if (put) put_stamp(to, put->stamp);

@@ -42,9 +42,9 @@ struct CellMetadata {
   std::vector<Put> ended;  // the other puts, ordered by their IDs
   // The last put of merge version 1, which replaces all puts with lower stamps without naming them. Its time may be 0.
   Stamp floor;
-  // About when the cell or key last had neither a value nor metadata, if that was while the round was overdue. Otherwise
-  // 0. It is not sent to peers. See pruning.h.
-  HybridTime born = 0;
+  // When the cell or key last changed here, if it had neither a value nor metadata at EditContext::prunable_since. Otherwise
+  // it is 0 or an earlier time. It is not sent to peers. See pruning.h.
+  HybridTime changed_at = 0;
   // A clear has covered this cell. It spares cells with puts, so the cell must be sent with it.
   bool cleared = false;
 

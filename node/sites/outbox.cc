@@ -17,7 +17,7 @@ constexpr size_t kPacketsOfWholeKey = 2;
 CellMetadata metadata_of(KeyStore& key, Cell cell, Round horizon) {
   const std::string_view bytes = key.cell_metadata(cell);
   CellMetadata metadata = bytes.empty() ? CellMetadata() : load_metadata(bytes, cell.type, horizon);
-  metadata.born = 0;
+  metadata.changed_at = 0;
   return metadata;
 }
 
@@ -73,9 +73,7 @@ void Outbox::limit(size_t bytes) { needs_scan_ |= queue_overhead() > bytes; }
 
 void Outbox::restart() {
   for (Tree& tree : trees_) tree.clear();  // They point into the queue, which the assignment frees first.
-  const bool has_lost_removal = has_lost_removal_;
   *this = Outbox();
-  has_lost_removal_ = has_lost_removal;
 }
 
 void Outbox::begin_batch() {
@@ -150,7 +148,7 @@ bool Outbox::take_key(Begun& begun, SiteStore& store, Round horizon, size_t byte
   const std::string_view stored = key.header();
   if (stored.empty()) return true;  // It has been pruned.
   KeyHeader header = load_header(stored, horizon);
-  header.string.born = 0;
+  header.string.changed_at = 0;
   begin_key_change(to, begun.key, header);
   if (std::exchange(parts.string, false) || parts.whole) put_cell_change(to, kStringCell, header.string, key);
   if (std::exchange(parts.all_cells, false)) {

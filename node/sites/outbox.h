@@ -35,11 +35,6 @@ class Outbox {
 
   bool empty() const { return !needs_scan_ && !within_batch() && queue_.empty(); }
   bool within_batch() const { return scanning_ || queued_in_batch_ > 0 || !begun_.empty(); }
-  // Returns whether some change of this key may not have been sent yet.
-  bool may_hold(Key key) { return needs_scan_ || scanning_ || contains(key); }
-  // The peer will not be sent some removal, so it has to send its metadata again. That request is taken only once.
-  void lose_removal() { has_lost_removal_ = true; }
-  bool take_lost_removal() { return std::exchange(has_lost_removal_, false); }
   // Makes the changes so far the current batch. Requires that the previous one has ended.
   void begin_batch();
   // Returns the batch's next key changes. It stops once they have `bytes`, but does not divide a cell or a clear.
@@ -92,7 +87,6 @@ class Outbox {
   std::vector<Begun> begun_;  // keys from the scan, or one that is partly sent
   bool needs_scan_ = true;
   bool scanning_ = false;
-  bool has_lost_removal_ = false;
   uint64_t cursor_ = 0;
 };
 

@@ -7,61 +7,52 @@ namespace holdfast::node::sites {
 
 namespace {
 
+// Healthy rounds can take a second, because each waits for an fsync.
+constexpr Millis kOverdueAfter{2000};
 // With four visits for each write, at most a quarter of the metadata is waiting to be pruned.
 constexpr int64_t kVisitsPerSave = 4, kVisitsPerMs = 20, kMostVisitsByTime = 2000;
 constexpr Millis kShortestScan{500};
-constexpr size_t kMostKeptDeletions = 10'000, kLimitPerKeptDeletion = 1600;
-constexpr size_t kLimitPerInvalidationByte = 8;
-// Eight rounds that each left such a backlog would fill half of the limit.
-constexpr size_t kLimitPerBacklogByte = 16;
-constexpr Millis kSteadyAfter{5000};
+// The deletion of a new string also applies to what the absent site has written to that key. But locks produce such
+// deletions without end, so they get only about an eighth of the limit.
+constexpr size_t kLimitPerKeptDeletion = 1600;
 
 }  // namespace
-
-// The last quarter of the limit is for the writes during a scan. A cache forgets its peer instead.
-bool Pruner::is_urgent(const SiteOptions& options, const SiteStore& store) {
-  return !options.relinks() && store.metadata_bytes() >= options.metadata_limit / 4 * 3;
-}
-
-size_t Pruner::most_kept_deletions(const SiteOptions& options) {
-  return std::min(kMostKeptDeletions, options.metadata_limit / kLimitPerKeptDeletion);
-}
 
 void Pruner::track_stall() {
   const SiteState& state = site_.state;
   const Instant now = site_.env.now();
-  Stall& stall = site_.edits.stall;
   const bool is_overdue = due_since_ && now - *due_since_ >= kOverdueAfter;
-  const bool has_lost_link = std::exchange(closed_links_, site_.mesh.closed_links()) != site_.mesh.closed_links();
+  const bool is_exposed = std::exchange(exposures_, site_.mesh.exposures()) != site_.mesh.exposures();
   if (std::exchange(round_, state.highest_round) != state.highest_round || site_.rounds.superseded()) {
-    follows_stall_ = is_overdue || holds_rounds_;
+    follows_stall_ = is_overdue;
     due_since_.reset();
-    backlog_bytes_ = 0;
-    stall = {};
+    site_.edits.prunable_since = 0;
     return;
   }
   if (!due_since_ && site_.rounds.waited() > Nanos(0)) due_since_ = now;
-  if (stall.began != 0) {
-    if (has_lost_link) stall.now = site_.state.clock.issue(site_.clock.now());
+  if (site_.is_stalled()) {
+    if (is_exposed) site_.prune_afresh();
   } else if (is_overdue || (due_since_ && follows_stall_)) {
-    stall.began = stall.now = site_.state.clock.issue(site_.clock.now());
+    site_.prune_afresh();
     candidates_.clear();
-    scans_keys_ = false;
+    scans_keys_ = has_warned_ = false;
     key_cursor_ = cell_cursor_ = 0;
   }
 }
 
-// If the metadata stays at the limit, pruning is not enough, and only the rounds can make room.
-void Pruner::choose_holding() {
+// A successor that had a value without its removal would bring that value back.
+void Pruner::track_durability() {
+  if (awaited_ && site_.rounds.is_durable(awaited_->offset)) {
+    site_.durable_saves = awaited_->saves;
+    durable_ = awaited_->time;
+    awaited_.reset();
+  }
   const Instant now = site_.env.now();
-  const size_t limit = site_.options.metadata_limit;
-  if (peers_.member_lags) lagged_at_ = now;
-  if (site_.store.metadata_bytes() < limit) had_room_at_ = now;
-  holds_rounds_ = (holds_rounds_ || backlog_bytes_ > limit / kLimitPerBacklogByte) && now - lagged_at_ < kSteadyAfter &&
-                  now - had_room_at_ < kOverdueAfter && !site_.options.relinks();
-  // A peer that is absent or has only just returned keeps its chance to cancel evictions.
-  const bool is_slow = peers_.member_lags && !peers_.member_is_absent && peers_.acknowledged != 0;
-  has_slow_peer_ = holds_rounds_ && (has_slow_peer_ || is_slow);
+  if (awaited_ || site_.durable_saves == site_.edits.saves || now < requested_durability_at_ + Rounds::kShortestRound)
+    return;
+  requested_durability_at_ = now;
+  site_.rounds.propagate();
+  awaited_ = {site_.env.request_durability(), site_.edits.saves, site_.state.clock.issue(site_.clock.now())};
 }
 
 void Pruner::poll(const Peers& peers) {
@@ -70,15 +61,10 @@ void Pruner::poll(const Peers& peers) {
   const int64_t elapsed_ms = count_ms(now - std::exchange(polled_at_, now));
   const auto saves = static_cast<int64_t>(site_.edits.saves - std::exchange(saves_, site_.edits.saves));
   track_stall();
-  choose_holding();
-  if (site_.edits.stall.began == 0) return;
-  const bool is_scanning = scans_keys_ || !candidates_.empty();
-  urgent_ = (urgent_ && is_scanning) || needs_urgent_scan();
-  has_work_ |= saves > 0 || urgent_;
-  const bool measures_backlog =
-      peers.member_lags && !site_.options.relinks() && site_.store.metadata_bytes() >= site_.options.metadata_limit / 4;
-  if (!peers.member_is_absent && !measures_backlog && !is_scanning && !urgent_) return;
-  candidate_is_sent_ = false;
+  has_work_ |= saves > 0;
+  // Only while a member is absent do the primaries relay, so that a confirmation covers the removals of third sites too.
+  if (!site_.is_stalled() || !peers.member_is_absent) return;
+  track_durability();
   credit_ += saves * kVisitsPerSave + std::min(elapsed_ms * kVisitsPerMs, kMostVisitsByTime);
   while (credit_ > 0) {
     --credit_;
@@ -107,10 +93,8 @@ bool Pruner::begin_scan() {
     has_work_ = true;
   }
   if (!std::exchange(has_work_, false)) return false;
-  urgent_ = needs_urgent_scan();
-  if (!urgent_) backlog_bytes_ = 0;
   scan_began_at_ = now;
-  kept_ = {};
+  kept_deletions_ = 0;
   return scans_keys_ = true;
 }
 
@@ -124,10 +108,14 @@ void Pruner::scan_keys() {
 }
 
 // A tally must come to zero at its writer first. That writer could otherwise continue it without the cancellation.
-Pruner::Verdict Pruner::judge(const CellMetadata& metadata) const {
+Pruner::Verdict Pruner::judge(const CellMetadata& metadata) {
   const SiteState& state = site_.state;
-  if (metadata.born < site_.edits.stall.began || metadata.floor.time != 0 || metadata.has_increments() ||
+  if (metadata.changed_at < site_.edits.prunable_since || metadata.floor.time != 0 || metadata.has_increments() ||
       (metadata.put && !metadata.put->removes)) {
+    return Verdict::keep;
+  }
+  if (metadata.changed_at >= std::min(durable_, peers_.confirmed)) {
+    has_work_ = true;
     return Verdict::keep;
   }
   // An older put may have been pruned and ended again before. It would settle at its other site before it comes back.
@@ -144,40 +132,17 @@ Pruner::Verdict Pruner::judge(const CellMetadata& metadata) const {
   return prunes ? Verdict::prune : Verdict::keep;
 }
 
-Pruner::Verdict Pruner::decide(const CellMetadata& metadata, size_t bytes) {
-  const Verdict verdict = judge(metadata);
-  const bool is_safe = peers_.member_is_absent && candidate_is_sent_ && metadata.born >= site_.edits.stall.now;
-  if (verdict == Verdict::keep || is_safe) return verdict;
-  backlog_bytes_ += bytes;
-  return urgent_ ? verdict : Verdict::keep;
-}
-
-// A peer must have had its chance to cancel an eviction, because a pruned put can only be ended for good.
-bool Pruner::is_unsent(Key key, const KeyHeader& header) const {
-  return (header.eviction && header.eviction->time > peers_.acknowledged) ||
-         std::ranges::any_of(site_.edits.outboxes, [&](Outbox* outbox) { return outbox->may_hold(key); });
-}
-
-// The deletion of a string also removes what the absent site has cached meanwhile. Creating a key stamps its expiry, so a
-// deletion without that stamp can have had no other purpose.
-bool Pruner::keeps_header(const KeyHeader& header, size_t bytes) {
+// Creating a key stamps its expiry. So a deletion without that stamp has found no key, and can have been meant only for
+// what the absent site has written meanwhile.
+bool Pruner::keeps_header(const KeyHeader& header) {
   if (!header.string.put) return false;
-  if (header.expiry_stamp) return keeps_deletion(kept_.strings);
-  kept_.invalidation_bytes += bytes;
-  if (kept_.invalidation_bytes <= site_.options.metadata_limit / kLimitPerInvalidationByte) return true;
-  if (std::exchange(warned_in_, site_.edits.stall.began) != site_.edits.stall.began) {
-    site_.env.log(
-        Notice::Level::warning,
-        "Deletions of missing keys have used their share of site-metadata-limit, so some are dropped. If an "
-        "absent or slow site has written those keys meanwhile, they will return. Raise the limit to keep more");
+  if (!header.expiry_stamp || kept_deletions_++ < site_.options.metadata_limit / kLimitPerKeptDeletion) return true;
+  if (!std::exchange(has_warned_, true)) {
+    site_.env.log(Notice::Level::warning,
+                  "Deletions of new strings have used their share of site-metadata-limit, so some are dropped. If an "
+                  "absent site has also written those keys, its values will stay. Raise the limit to keep more");
   }
   return false;
-}
-
-void Pruner::drop_last_candidate() {
-  candidates_.pop_back();
-  cell_cursor_ = 0;
-  candidate_is_sent_ = false;
 }
 
 void Pruner::prune_last_candidate() {
@@ -185,18 +150,15 @@ void Pruner::prune_last_candidate() {
   const Round horizon = site_.state.horizon();
   KeyStore& key = site_.store.open(name);
   const KeyHeader header = load_header(key.header(), horizon);
-  candidate_is_sent_ = candidate_is_sent_ || !is_unsent(name, header);
-  has_work_ |= !candidate_is_sent_;
-  // The absent site may restore an evicted key, including the elements that have been removed from it here.
-  const bool may_be_restored = header.is_evicted() && header.string.born < site_.edits.stall.began;
+  // The absent site may restore an evicted key, including the elements that have been removed from it here. Only a list
+  // cannot get the same element twice.
+  const bool may_be_restored = header.is_evicted() && header.string.changed_at < site_.edits.prunable_since;
   CellList pruned, reset;
   cell_cursor_ = key.scan_cell_metadata(cell_cursor_, [&](Cell cell, std::string_view bytes) {
     --credit_;
-    const Verdict verdict = decide(load_metadata(bytes, cell.type, horizon), cell.name.size() + bytes.size());
-    if (verdict == Verdict::keep) return;
-    if (verdict == Verdict::prune && may_be_restored && cell.type != CellType::list && keeps_deletion(kept_.elements))
-      return;
-    (verdict == Verdict::prune ? pruned : reset).add(cell);
+    if (may_be_restored && cell.type != CellType::list) return;
+    const Verdict verdict = judge(load_metadata(bytes, cell.type, horizon));
+    if (verdict != Verdict::keep) (verdict == Verdict::prune ? pruned : reset).add(cell);
   });
   for (const Cell cell : pruned) {
     key.set_cell_metadata(cell, {});
@@ -204,10 +166,9 @@ void Pruner::prune_last_candidate() {
   }
   bool changed = pruned.size() > 0;
   if (cell_cursor_ == 0 && !key.has_cell_metadata() && !key.type()) {
-    const size_t bytes = name.name.size() + key.header().size();
-    const Verdict verdict = header.clear && header.clear->time != 0 ? Verdict::keep : decide(header.string, bytes);
+    const Verdict verdict = header.clear && header.clear->time != 0 ? Verdict::keep : judge(header.string);
     if (verdict == Verdict::reset_tally) reset.add(kStringCell);
-    if (verdict == Verdict::prune && !keeps_header(header, bytes)) {
+    if (verdict == Verdict::prune && !keeps_header(header)) {
       key.set_header({});
       changed = true;
     }
@@ -215,12 +176,9 @@ void Pruner::prune_last_candidate() {
   if (changed) {
     site_.record.add_header(name, key.header());
     site_.edits.clears.take(name);
-    for (Outbox* outbox : site_.edits.outboxes) {
-      if (!candidate_is_sent_ && outbox->may_hold(name)) outbox->lose_removal();
-    }
   }
   for (const Cell cell : reset) KeyEditor(site_.edits, name, site_.clock.now()).reset_tally(cell);
-  if (cell_cursor_ == 0) drop_last_candidate();
+  if (cell_cursor_ == 0) candidates_.pop_back();
 }
 
 }  // namespace holdfast::node::sites

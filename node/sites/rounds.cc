@@ -156,7 +156,6 @@ void Rounds::learn_term_ends(const TermEnds& ends) {
 }
 
 void Rounds::poll(uint64_t abilities, bool holds) {
-  holds_ = holds;
   is_held_ = false;
   if (!state_.exists()) return;
   if (!needs_next_round()) {
@@ -166,7 +165,7 @@ void Rounds::poll(uint64_t abilities, bool holds) {
   }
   if (superseded()) return;
   publish_if_durable();
-  if (waiting_since_) advance_if_possible();
+  if (waiting_since_) advance_if_possible(holds);
   update_report(kSupportedTypes | abilities);
   publish_if_durable();
 }
@@ -181,12 +180,12 @@ bool Rounds::allows_next_round(const Report& report) const {
   return report.standing.forgotten || (report.round >= state_.round && report.view == view_);
 }
 
-void Rounds::advance_if_possible() {
+void Rounds::advance_if_possible(bool holds) {
   if (env_.now() < next_round_at_) return;
   for (const auto& [site, report] : state_.reports) {
     if (!allows_next_round(site == state_.name ? published_ : report)) return;
   }
-  is_held_ = holds_;
+  is_held_ = holds;
   if (is_held_) return;
   learn_round(++state_.round);
   state_.advanced_in = term_;

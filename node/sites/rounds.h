@@ -46,7 +46,6 @@ class Rounds {
   // Publishes this site's report once it is durable, and begins the next round if that is necessary and allowed, unless
   // the caller `holds` it back. The report has these `abilities` besides the cell types.
   void poll(uint64_t abilities, bool holds);
-  bool holds() const { return holds_; }
   void learn_round(Round round);
   // Keeps the rounds going until this one, even if there is no metadata.
   void advance_to(Round round) { wanted_ = std::max(wanted_, round); }
@@ -90,7 +89,7 @@ class Rounds {
   View compute_view() const;
   bool allows_next_round(const Report& report) const;
   bool needs_next_round() const;
-  void advance_if_possible();
+  void advance_if_possible(bool holds);
   void update_report(uint64_t types);
   void publish_if_durable();
 
@@ -107,7 +106,6 @@ class Rounds {
   uint64_t reports_version_ = 1;
   Round wanted_ = 0;
   Instant next_round_at_;
-  bool holds_ = false;
   bool is_held_ = false;  // Nothing but that keeps the next round from beginning.
   std::optional<Instant> waiting_since_;
   std::optional<Instant> replica_absent_since_;

@@ -26,6 +26,10 @@ struct SiteContext {
   void set_unshared() {
     if (!std::exchange(state.unshared, true)) record.state_changed();
   }
+  // Returns whether the current round is overdue.
+  bool is_stalled() const { return edits.prunable_since != 0; }
+  // Nothing that this site has by now will be pruned.
+  void prune_afresh() { edits.prunable_since = state.clock.issue(clock.now()); }
   // A key is gone here because it has expired, or because some site has evicted it.
   void note_eviction(Key key) {
     if (std::optional<UndeliveredKeys>& keys = env.continuity().undelivered) keys->add_eviction(key);
@@ -42,6 +46,7 @@ struct SiteContext {
   PublicationCounts publications;
   Mesh mesh;
   uint64_t flushes_version = 1;  // It changes when the peers have to be sent the state's flushes.
+  uint64_t durable_saves = 0;    // So many of edits.saves are known to be durable. It advances only in a stall.
   bool accepted_writes = false;
   int64_t peers_that_keep_keys = 0;
 };

@@ -346,8 +346,7 @@ bool SiteMachine::may_remove_expired(Key key, WallTime expiry) {
 
 // A key that was created during the stall has never reached that site.
 bool SiteMachine::may_have_missed_extension(const KeyHeader& header) const {
-  const HybridTime stall_began = site_.edits.stall.began;
-  return stall_began != 0 ? header.string.born < stall_began : pruner_.member_is_absent();
+  return site_.is_stalled() ? header.string.changed_at < site_.edits.prunable_since : pruner_.member_is_absent();
 }
 
 bool SiteMachine::lists_expired(Key key) {
@@ -356,7 +355,7 @@ bool SiteMachine::lists_expired(Key key) {
   return false;
 }
 
-bool SiteMachine::frees_expired(bool memory_is_short) const { return memory_is_short || site_.edits.stall.began != 0; }
+bool SiteMachine::frees_expired(bool memory_is_short) const { return memory_is_short || site_.is_stalled(); }
 
 // This is no client's write, so a site sync may discard it.
 void SiteMachine::free_expired(Key key) { KeyEditor(site_.edits, key, site_.clock.now()).evict(); }

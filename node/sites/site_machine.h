@@ -115,12 +115,13 @@ class SiteMachine {
   // Begins to replace this site's data with the peer's. The attempt ends if the site link fails.
   Result<> join(std::string_view name);
   Result<> forget(std::string_view name);
+  // The driver has taken the snapshot that SiteEnvironment::send_snapshot() asked for.
+  void snapshot_taken() { site_.mesh.expose(); }
   // Returns the round at which all members have this site's earlier writes, for SITE WAIT.
   Result<Round> begin_wait();
   // Returns whether this site has reached that round, and every configured peer has taken part.
   bool has_reached(Round round) const;
   bool rounds_stalled() const { return site_.rounds.stalled(); }
-  bool holds_rounds() const { return pruner_.holds_rounds(); }
   std::string_view laggard() const { return site_.rounds.laggard(); }
   // Returns the configured peers, followed by any other members.
   std::vector<PeerInfo> peers() const;

@@ -16,7 +16,7 @@
 namespace holdfast::node::sites {
 
 inline constexpr uint64_t kOldestProtocolVersion = 2;
-inline constexpr uint64_t kFirstVersionWithFlushes = 3;
+inline constexpr uint64_t kFirstVersionWithFlushes = 3, kFirstVersionWithConfirmations = 3;
 // These are in Report::types. A site of 0.6.0 returns to merge version 1 if a member does not report the first.
 inline constexpr uint64_t kReportsVersion2 = uint64_t{1} << 8, kReportsFlushes = uint64_t{1} << 9;
 // In merge version 1, every put and DEL replaces whatever is earlier by the clock. In version 2, they name what they have

@@ -9,7 +9,7 @@ namespace holdfast::node::sites {
 void SiteMachine::poll_rounds() {
   const uint64_t abilities =
       kReportsVersion2 | (site_.options.protocol_version >= kFirstVersionWithFlushes ? kReportsFlushes : 0);
-  site_.rounds.poll(abilities, pruner_.holds_rounds() || site_.state.has_unapplied_flush());
+  site_.rounds.poll(abilities, site_.state.has_unapplied_flush());
   for (Peer& peer : peers_) {
     if (peer.link && peer.link->pair.version < site_.state.oldest_protocol())
       peer.close_link("the peer runs 0.6.0; upgrade it");
@@ -17,15 +17,13 @@ void SiteMachine::poll_rounds() {
 }
 
 void SiteMachine::poll_pruner() {
-  HybridTime acknowledged = kLargestCount;
+  HybridTime confirmed = kLargestCount;
   for (const Peer& peer : peers_) {
-    if (peer.link && peer.link->exchange) acknowledged = std::min(acknowledged, peer.link->exchange->acknowledged());
+    if (peer.link && peer.link->exchange && peer.link->exchange->is_in_circle())
+      confirmed = std::min(confirmed, peer.link->exchange->confirmed());
   }
-  const auto [members, linked] = count_members([](const Exchange&) { return true; });
-  const size_t prompt = count_members([](const Exchange& each) { return each.keeps_up(); }).second;
-  pruner_.poll({.member_is_absent = linked < members && !handshake_.syncing(),
-                .member_lags = prompt < members && !handshake_.syncing(),
-                .acknowledged = acknowledged});
+  const auto [members, present] = count_members([](const Exchange& each) { return each.is_in_circle(); });
+  pruner_.poll({.member_is_absent = present < members && !handshake_.syncing(), .confirmed = confirmed});
 }
 
 std::pair<size_t, size_t> SiteMachine::count_members(bool (*holds)(const Exchange&)) const {

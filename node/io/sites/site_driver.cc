@@ -59,6 +59,10 @@ SiteDriver::SiteDriver(const Parts& parts)
              .snapshots = parts.snapshots,
              .links = *this,
              .wake = [this] { wake(); },
+             .snapshot_taken =
+                 [this] {
+                   if (machine_ != nullptr) machine_->snapshot_taken();
+                 },
              .failed =
                  [this](sites::ConnectionId id, std::string_view reason) {
                    if (machine_ != nullptr) machine_->disconnected(id, reason);

@@ -49,6 +49,7 @@ class SiteSync::Donation : public std::enable_shared_from_this<Donation> {
       if (env_.snapshots.running() || env_.node.loading()) return {};
       started_ = progressed_ = now;
       outcome_ = start();
+      env_.snapshot_taken();
     }
     if (outcome_) read_pipe(now);
     if (outcome_) send(now);

@@ -36,6 +36,8 @@ class SiteSync {
     sites::SiteEnvironment& links;  // for send() and has_room()
     // Asks for a call of poll() soon.
     std::function<void()> wake;
+    // Reports that the snapshot for a peer has been taken. Only poll() calls it.
+    std::function<void()> snapshot_taken;
     // Reports that a transfer has failed, so that its site link must close. Only poll() calls it.
     std::function<void(sites::ConnectionId, std::string_view reason)> failed;
     // Reports that installing() has become false, and whether the dataset is now the peer's. Only poll() calls it.

@@ -99,6 +99,28 @@ def test_the_metadata_stays_level_during_an_outage(space: Workspace) -> None:
         assert (paris.info()["site_syncs"], virginia.info()["site_syncs"]) == (0, syncs)
 
 
+def test_two_survivors_prune_what_they_have_confirmed_to_each_other(space: Workspace) -> None:
+    with Sites(space, AOF + "appendfsync everysec\n", paris="pair", virginia="node", tokyo="node") as sites:
+        paris, virginia, tokyo = sites.start()
+        sites.wait_settled()
+
+        def is_pruned() -> bool:
+            return max(metadata_bytes(paris) + metadata_bytes(virginia)) < GROWTH
+
+        with sites.partition(tokyo):
+            with sites.partition(paris, virginia):  # Otherwise one would free the other's expired key.
+                wait_outage(paris)
+                wait_outage(virginia)
+            sites.wait_linked(paris, virginia)
+            pipeline(paris.entry, [("HINCRBY", f"job:{i}", "attempts", 1) for i in range(STEPS)])
+            sites.wait_converged(paris, virginia)
+            assert not is_pruned()
+            virginia("DEL", *(f"job:{i}" for i in range(STEPS)))
+            poll(is_pruned, 30, "the metadata is pruned", 0.05)
+        sites.wait_settled()
+        assert tokyo("KEYS", "*") == []
+
+
 class Kind(NamedTuple):
     """The commands for a key of one type, without the key."""
 

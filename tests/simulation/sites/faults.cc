@@ -61,12 +61,14 @@ class RandomHistory : public World {
   void run_period(int steps) {
     const double load = pick({0.1, 0.5, 1.5}) / settings.sites, fault_rate = pick({0.01, 0.06, 0.2});
     // Long steps let the timeouts expire.
-    const int longest_step = pick({60, 150, 150, 600});
+    const int longest_step = has_outages_ ? 600 : pick({60, 150, 150, 600});
     for (Site& site : sites) site.skew = between(founded_ ? -most_skew_ : 0, founded_ ? most_skew_ : 0);
-    if (founded_ && chance(0.3)) lose_site(any_site());
+    const int lost = any_site();
+    if (founded_ && (has_outages_ || chance(0.3))) lose_site(lost);
     for (int step = 0; step < steps && !failed(); ++step) {
       if (founded_ && chance(0.02)) upgrade(any_site());
       if (step < 2 || chance(fault_rate)) inject_fault();
+      if (founded_ && has_outages_ && step < steps * 3 / 4) isolate(lost);
       run_for(between(1, longest_step));
       for (ModelPrimary* primary : processes()) run_process(*primary, load);
       transmit(true);
@@ -79,10 +81,14 @@ class RandomHistory : public World {
     for (int site = 0; site < settings.sites; ++site) set_eviction(site, {});
   }
 
+  void isolate(int site) {
+    for (int peer = 0; peer < settings.sites; ++peer) partition(site, peer);
+  }
+
   // The others notice this immediately, so that the period has time for pruning.
   void lose_site(int site) {
     note("{} is lost", site_name(site));
-    for (int peer = 0; peer < settings.sites; ++peer) partition(site, peer);
+    isolate(site);
     for (auto& [id, connection] : connections) {
       if (connection.from == site || connection.to == site) reset(connection);
     }
@@ -133,7 +139,7 @@ class RandomHistory : public World {
       partition(site, other);
     } else if (choice < 22) {
       note("{} is isolated", site_name(site));
-      for (int peer = 0; peer < settings.sites; ++peer) partition(site, peer);
+      isolate(site);
     } else if (choice < 42) {
       note("the path from {} to {} degrades", site_name(site), site_name(other));
       paths[site][other] = pick({Path::slow, Path::slow, Path::blocked});
@@ -182,7 +188,6 @@ class RandomHistory : public World {
     const std::vector<Dataset>& backups = sites[site].backups;
     if (backups.empty()) return;
     note("{} is restored from a backup", site_name(site));
-    oracle.doubts.lost |= ever_pruned | oracle.doubts.pruned;
     oracle.doubts.overtaken |= ever_overtaken;
     const size_t age = random().below(std::min<size_t>(backups.size(), pick({2, 100})));
     restart(site, backups[backups.size() - 1 - age], takeover);
@@ -222,6 +227,7 @@ class RandomHistory : public World {
   const int most_skew_ = pick({0, 300, 12'000});
   const double flush_rate_ = pick({0.01, 0.01, 0.1});
   const bool has_sentinels_ = chance(0.6);
+  const bool has_outages_ = chance(0.3);  // These are long enough for much pruning.
   std::array<Workload, 3> workloads_{};
   bool founded_ = false;
 };

@@ -108,33 +108,21 @@ Writes Oracle::writes_to(Key key) const {
 Writes Oracle::note_pruning(Key key, const std::vector<OwnedCell>& cells, const Writes& known, Round horizon) {
   const History& history = keys_.at(OwnedKey(key));
   const bool has_header = std::ranges::contains(cells, OwnedCell(kStringCell));
-  Writes described;
+  Writes values, deletions, expiries;
   for (const size_t number : known_of(history, known)) {
     const Write& write = writes_[number];
     if (write.round <= horizon) continue;
     if (history.of_header[number]) {
-      described.set(number);
-      if (!has_header) continue;
-      pruned_headers_.set(number);
-      doubts.expiries.set(number, write.kind == Kind::expire);
+      expiries.set(number, has_header && write.kind == Kind::expire);
     } else if (std::ranges::contains(cells, write.cell)) {
-      described.set(number);
-      if (write.value || write.kind == Kind::add) {
-        doubts.pruned.set(number);
-      } else if (write.cell.type == CellType::string) {
-        doubts.deletions.set(number);
-      }
+      const bool has_value = write.value || write.kind == Kind::add;
+      values.set(number, has_value);
+      deletions.set(number, !has_value && write.cell.type == CellType::string);
     }
   }
-  return described;
-}
-
-bool Oracle::has_pruned_cell(Key key, const StoredValue* value) const {
-  return std::ranges::any_of(known_of(keys_.at(OwnedKey(key)), doubts.pruned), [&](size_t number) {
-    const Write& write = writes_[number];
-    const std::optional<std::string_view> found = value_of(value, write.cell);
-    return found && (write.kind == Kind::add || write.value == *found);
-  });
+  doubts.expiries |= expiries;
+  if (expiries.any()) doubts.deletions |= deletions;  // Otherwise nobody has created the key.
+  return values;
 }
 
 std::vector<size_t> Oracle::known_of(const History& history, const Writes& wanted) const {
@@ -242,9 +230,7 @@ Result<> Oracle::check(MemoryStore& store, const Writes& known, WallTime now) co
     };
     const bool passes = passes_with({}) || (passes_with(doubts.expiries) && excuse("pruned_expiry")) ||
                         (passes_with(doubts.deletions) && excuse("pruned_string_deletion")) ||
-                        (passes_with(doubts.restorable) && excuse("pruned_element_is_restored")) ||
                         (passes_with(doubts.lost) && excuse("pruned_removal_is_lost")) ||
-                        (passes_with(doubts.pruned) && excuse("pruned_value_is_served")) ||
                         ((history.all & doubts.overtaken).any() && excuse("key_of_overtaken_write"));
     if (!passes) return check_key_now();
   }
@@ -284,7 +270,6 @@ Result<> Oracle::check_restorations(MemoryStore& store, const Writes& known, Wal
         const auto then = promised(history, cell, write.seen, doubts.deletions);
         const bool had_value = then && then->certain_puts.any() && !then->allows(std::nullopt);
         if (!had_value || (writes & unseen).any() || value_of(store.find(key), cell)) continue;
-        if ((history.all & pruned_headers_).any() && excuse("pruned_eviction")) continue;
         return fail("an eviction has left only a part of key '{}': {}", key.name, describe(store.find(key)));
       }
     }

@@ -41,12 +41,11 @@ struct Write {
 
 // The writes for which pruning or a slow site link can break the rules. Each set has its own excuse.
 struct Doubts {
-  Writes expiries;    // Their stamps were pruned, so an earlier expiry may win.
-  Writes deletions;   // They were pruned, so an earlier string that they had not seen may survive.
-  Writes pruned;      // These puts and increments may be visible until they have returned to the site that pruned them.
-  Writes restorable;  // These were pruned from an evicted key.
-  Writes lost;        // The site that pruned these has lost its data.
-  Writes overtaken;   // A packet has overtaken these, or has brought them for only one key.
+  Writes expiries;  // Their stamps were pruned, so an earlier expiry may win.
+  Writes
+      deletions;  // These deletions of new strings were pruned, so an earlier string that they had not seen may survive.
+  Writes lost;    // These puts and increments were pruned, but a site has continued from data without their removal.
+  Writes overtaken;  // A packet has overtaken these, or has brought them for only one key.
 };
 
 class Oracle {
@@ -65,10 +64,8 @@ class Oracle {
   Writes seen_by(const Writes& arrived) const;
   Writes writes_to(Key key) const;
   // Notes that a site has pruned the metadata of these cells, where the string's cell stands for the header. Returns the
-  // known writes that it had described.
+  // known puts and increments that it had described.
   Writes note_pruning(Key key, const std::vector<OwnedCell>& cells, const Writes& known, Round horizon);
-  // Returns whether the value has a cell whose write some site has pruned since the sites last settled.
-  bool has_pruned_cell(Key key, const StoredValue* value) const;
   Result<> check(MemoryStore& store, const Writes& known, WallTime now) const;
   // Checks that cancelled evictions have left whole keys. That requires that the sites have settled, and lost no write.
   Result<> check_restorations(MemoryStore& store, const Writes& known, WallTime now) const;
@@ -104,7 +101,6 @@ class Oracle {
   std::vector<size_t> cancelling_writes(const History& history, const Writes& known) const;
 
   std::vector<Write> writes_;
-  Writes pruned_headers_;
   std::map<OwnedKey, History, std::less<>> keys_;
 };
 

@@ -17,6 +17,13 @@ std::vector<OwnedKey> keys_with_metadata(Dataset& data) {
   return keys;
 }
 
+StoredMetadata metadata_of(KeyStore& key) {
+  StoredMetadata metadata;
+  metadata.emplace_back(kStringCell, key.header());
+  for (const Cell cell : key.cells_with_metadata()) metadata.emplace_back(cell, key.cell_metadata(cell));
+  return metadata;
+}
+
 bool names_earlier_writes(std::string_view message, const SiteStore& store) {
   const auto parsed = parse_message(message, store);
   const Packet* packet = parsed ? std::get_if<Packet>(&*parsed) : nullptr;
@@ -68,7 +75,7 @@ void Primary::close_all() {
 
 void Primary::start(Takeover takeover) {
   world.note("{} starts in round {}", label, data.state.round);
-  world.lose_prunings(site, data.writes);
+  world.check_for_pruned_values(*this);
   sweep_ = {};
   known_dataset_ = data.state.dataset;
   first_round_ = known_round_ = data.state.round;
@@ -80,37 +87,33 @@ void Primary::start(Takeover takeover) {
 
 void Primary::poll() {
   purge();
-  std::vector<std::pair<OwnedKey, CellList>> before;
+  std::vector<std::pair<OwnedKey, StoredMetadata>> before;
   if (machine->frees_expired(false)) {
-    for (const OwnedKey& key : keys_with_metadata(data))
-      before.emplace_back(key, data.store.open(key).cells_with_metadata());
+    for (const OwnedKey& key : keys_with_metadata(data)) before.emplace_back(key, metadata_of(data.store.open(key)));
   }
-  const bool was_urgent = Pruner::is_urgent(world.sites[site].options, data.store);
   machine->poll();
-  world.has_pruned_urgently |= (was_urgent || machine->holds_rounds()) && !before.empty();
   for (const auto& [key, cells] : before) note_pruning(key, cells);
   end_event();
   Safeguards::check_after_poll(*this);
 }
 
-void Primary::note_pruning(Key key, const CellList& had_metadata) {
+void Primary::note_pruning(Key key, const StoredMetadata& before) {
   KeyStore& store = data.store.open(key);
   std::vector<OwnedCell> pruned;
-  for (const Cell cell : had_metadata) {
-    if (store.cell_metadata(cell).empty()) pruned.emplace_back(cell);
+  for (const auto& [cell, bytes] : before) {
+    if ((cell.type == CellType::string ? store.header() : store.cell_metadata(cell)).empty()) pruned.push_back(cell);
   }
-  if (store.header().empty()) pruned.emplace_back(kStringCell);
   if (pruned.empty()) return;
   ++world.outcome.prunings;
   world.note("{} prunes {}", label, key.name);
-  const Writes described = world.oracle.note_pruning(key, pruned, data.writes, data.state.horizon());
-  world.sites[site].prunings.push_back(described);
-  Doubts& doubts = world.oracle.doubts;
-  if (role != Role::current) doubts.lost |= described & doubts.pruned;
-  // A tiny limit has no room for the removals that would keep elements from being restored.
-  if (load_header(store.header(), data.state.horizon()).is_evicted() &&
-      Pruner::most_kept_deletions(world.sites[site].options) == 0)
-    doubts.restorable |= described & doubts.pruned;
+  const Round horizon = data.state.horizon();
+  const Writes values = world.oracle.note_pruning(key, pruned, data.writes, horizon);
+  for (const auto& [cell, bytes] : before) {
+    if (!std::ranges::contains(pruned, cell)) continue;
+    const CellMetadata metadata =
+        cell.type == CellType::string ? load_header(bytes, horizon).string : load_metadata(bytes, cell.type, horizon);
+    world.add_pruning({OwnedKey(key), cell, metadata, values});
+  }
 }
 
 void Primary::purge() {
@@ -142,6 +145,7 @@ void Primary::notice_changes() {
 }
 
 void Primary::end_event() {
+  if (std::exchange(has_taken_snapshot_, false)) machine->snapshot_taken();
   flush();
   if (const auto checked = machine->check_invariants(); !checked) world.fail("{}: {}", label, checked.error().text);
   safeguards.check(*this);
@@ -225,6 +229,7 @@ void Primary::end_merge() {
   const Settings& settings = world.settings;
   const Writes arrived = arriving_on_->conveyed.front() & ~data.writes;
   data.writes |= arrived;
+  if (!data.store.changed.empty()) world.check_for_pruned_values(*this);
   // A restored value conveys no write, and changes nothing if it loses to another type.
   for (const Key key : {kMixedKey, kSoloKey}) note_removals(key);
   if (arrived.none() && data.store.changed.empty()) return;
@@ -242,8 +247,7 @@ void Primary::end_merge() {
     const Writes transfers = world.oracle.writes_to(kDebitKey) | world.oracle.writes_to(kCreditKey);
     const Doubts& doubts = world.oracle.doubts;
     const bool is_excused = ((transfers & doubts.overtaken).any() && excuse("key_of_overtaken_write")) ||
-                            ((transfers & doubts.lost).any() && excuse("pruned_removal_is_lost")) ||
-                            ((transfers & doubts.pruned).any() && excuse("pruned_value_is_served"));
+                            ((transfers & doubts.lost).any() && excuse("pruned_removal_is_lost"));
     if (!is_excused) world.fail("half of a transaction has reached {}", label);
   }
   if (world.chance(0.1)) check_against_oracle();
@@ -285,7 +289,6 @@ void Primary::note_removals(Key key) {
     if (data.store.open(key).type() <= cell.type)
       world.fail("a merge removes a cell that has not lost to another type");
     ++world.outcome.type_conflicts;
-    if (world.oracle.has_pruned_cell(key, data.store.find(key))) excuse("pruned_type_wins");
     note_own_write(key, {.kind = Write::Kind::put, .stamp = put->stamp, .cell = cell});
   }
 }
@@ -404,6 +407,7 @@ void Primary::close(ConnectionId id) {
 void Primary::send_snapshot(ConnectionId id) {
   flush();
   world.connections.at(id).snapshot = std::make_unique<Dataset>(data);
+  has_taken_snapshot_ = true;
   for (const std::string& record : saved_state(data)) send(id, encode_message(SnapshotPiece{false, record}));
   send(id, encode_message(SnapshotPiece{true}));
 }
@@ -421,7 +425,6 @@ void Primary::finish_sync(Connection& connection) {
   if (data.state.exists() && role == Role::current && world.settings.faults != Faults::disasters) {
     world.fail("{} needs a sync after a partition or an ordinary failover", label);
   }
-  world.lose_prunings(site, {});
   Dataset loaded{.writes = connection.snapshot->writes};
   for (const std::string& record : connection.pieces) {
     if (!apply_state_record(record, loaded.state, loaded.store)) world.fail("a snapshot does not load");

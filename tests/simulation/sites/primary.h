@@ -27,6 +27,9 @@ struct Transaction {
   std::string undelivered_keys;
 };
 
+// The bytes of each cell of one key, where the string's cell stands for the header.
+using StoredMetadata = std::vector<std::pair<OwnedCell, std::string>>;
+
 // What a node or a backup contains.
 struct Dataset {
   MemoryStore store;
@@ -147,7 +150,7 @@ class Primary : public SiteEnvironment {
   void check_order(const Writes& arrived);
   void check_solo_key();
   void note_removals(Key key);
-  void note_pruning(Key key, const CellList& had_metadata);
+  void note_pruning(Key key, const StoredMetadata& before);
   size_t note_own_write(Key key, Write write);
   void finish_sync(Connection& connection);
 
@@ -163,6 +166,7 @@ class Primary : public SiteEnvironment {
   bool joining_ = false;
   bool gives_up_order_ = false;
   bool snapshot_complete_ = false;
+  bool has_taken_snapshot_ = false;
   const Connection* arriving_on_ = nullptr;
   HybridTime clock_before_merge_ = 0;
   std::optional<StoredValue> solo_before_merge_;

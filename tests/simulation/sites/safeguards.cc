@@ -75,7 +75,6 @@ void Safeguards::begin_merge(Primary& primary) {
 
 void Safeguards::check_merge(Primary& primary, const Eviction& sender) const {
   if (must_keep_read_key_ && primary.data.store.find(kPopularKey) == nullptr &&
-      !(primary.world.has_pruned_urgently && excuse("urgently_pruned_eviction")) &&
       !(primary.data.state.flushes.contains(kPopularKey.db) && excuse("eviction_beside_a_flush")))
     primary.world.fail("another site has evicted a key that {} reads", primary.label);
   const bool evicts = sender.scope != Eviction::Scope::no_keys;

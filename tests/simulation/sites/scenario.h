@@ -9,7 +9,7 @@
 namespace holdfast::simulation::sites {
 
 inline constexpr int a = 0, b = 1, c = 2;
-inline constexpr Key kKey{0, "key"}, kCart{0, "cart"};
+inline constexpr Key kKey{0, "key"}, kCart{0, "cart"}, kBuffer{0, "buffer"};
 inline constexpr Cell kField{CellType::hash, "user"};
 
 class Scenario : public World {
@@ -52,6 +52,12 @@ inline void set_field(Scenario& s, int site, std::string_view field, const std::
   Command command(s.at(site), key);
   command.open(CellType::hash);
   command.put({CellType::hash, field}, value);
+}
+
+inline void push_event(Scenario& s, int site, const std::string& event) {
+  Command command(s.at(site), kBuffer);
+  command.open(CellType::list);
+  command.push(ListEnd::tail, event);
 }
 
 inline size_t size_at(Scenario& s, int site, Key key) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "node/sites/cell_merge.h"
 #include "tests/simulation/kit/excuses.h"
 
 namespace holdfast::simulation::sites {
@@ -134,9 +135,31 @@ void World::restart(int site, Dataset data, Takeover takeover, bool old_continue
   others.push_back(std::move(old));
 }
 
-void World::lose_prunings(int site, const Writes& kept) {
-  for (const Writes& pruning : sites[site].prunings) {
-    if (!includes(kept, pruning)) oracle.doubts.lost |= pruning & oracle.doubts.pruned;
+void World::add_pruning(Pruning pruning) {
+  for (Primary* primary : primaries()) {
+    if (primary != nullptr) check_for_pruned_value(pruning, primary->data, primary->label);
+  }
+  for (ModelPrimary* primary : processes()) {
+    if (primary->role == Primary::Role::replaced) check_for_pruned_value(pruning, primary->data, primary->label);
+    if (primary->role == Primary::Role::current && !primary->replica_absent)
+      check_for_pruned_value(pruning, primary->replica, "the replica of " + primary->label);
+  }
+  prunings_.push_back(std::move(pruning));
+}
+
+void World::check_for_pruned_values(Primary& primary) {
+  if (primary.role == Primary::Role::clone) return;
+  for (const Pruning& pruning : prunings_) check_for_pruned_value(pruning, primary.data, primary.label);
+}
+
+void World::check_for_pruned_value(const Pruning& pruning, Dataset& data, std::string_view holder) {
+  if (data.store.find(pruning.key) == nullptr || !data.store.open(pruning.key).value(pruning.cell)) return;
+  for (const auto& [cell, metadata] : unsettled_cells(data, pruning.key)) {
+    if (cell != pruning.cell || !survives(metadata, {}) || survives(metadata, pruning.metadata)) continue;
+    if (settings.faults != Faults::disasters)
+      return fail("{} has a value of key '{}' whose removal was pruned", holder, pruning.key.name);
+    if (!includes(oracle.doubts.lost, pruning.values)) excuse("pruned_removal_is_lost");
+    oracle.doubts.lost |= pruning.values;
   }
 }
 
@@ -269,14 +292,10 @@ void World::check_settled() {
     std::erase_if(values, [&](const auto& each) { return each.second.is_expired(latest); });
     return values;
   };
-  ever_pruned |= std::exchange(oracle.doubts.pruned, {});
   ever_overtaken |= std::exchange(oracle.doubts.overtaken, {});
-  for (Site& site : sites) site.prunings.clear();
   first.check_against_oracle();
   if (const auto whole = oracle.check_restorations(first.data.store, first.data.writes, latest); !whole) {
-    const bool is_excused = (has_pruned_urgently && excuse("urgently_pruned_eviction")) ||
-                            (settings.faults != Faults::network && excuse("restoration_after_a_failover"));
-    if (!is_excused) fail(whole.error().text);
+    if (settings.faults == Faults::network || !excuse("restoration_after_a_failover")) fail(whole.error().text);
   }
   const auto expected = live_values(first);
   for (const Primary* each : primaries()) {

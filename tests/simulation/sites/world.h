@@ -6,6 +6,7 @@
 //     oracle promises.
 //   - No uncommitted write leaves a strict site, and no clone gets more than a greeting.
 //   - No automatic sync discards what a persistent site has accepted, and SITE WAIT does not return early.
+//   - No site or replica has a value whose removal another site has pruned.
 //   - The properties in safeguards.h hold.
 // Checked after the faults have ended:
 //   - All sites link. The operator runs SITE JOIN only at a site that reports divergence.
@@ -61,9 +62,16 @@ struct Site {
   uint64_t epoch = 0;
   std::unique_ptr<ModelPrimary> primary;
   std::vector<Dataset> backups;
-  Writes written;                // by its clients
-  std::vector<Writes> prunings;  // since the sites last settled, as returned by the oracle
-  Writes exported;               // Another site has merged these from its packets.
+  Writes written;   // by its clients
+  Writes exported;  // Another site has merged these from its packets.
+};
+
+// The metadata that a site has pruned from one cell.
+struct Pruning {
+  OwnedKey key;
+  OwnedCell cell;
+  CellMetadata metadata;
+  Writes values;  // the key's puts and increments that were pruned at the same time
 };
 
 enum class Path : uint8_t { fast, slow, blocked };
@@ -98,14 +106,16 @@ class World : public Simulation {
   // --- Processes.
   // Gives a site a new primary with this data. The old one stops, unless `old_continues`.
   void restart(int site, Dataset data, Takeover takeover = Takeover::incomplete, bool old_continues = false);
-  // The site continues with these writes, so it has lost each pruning that involved any other.
-  void lose_prunings(int site, const Writes& kept);
   ModelPrimary& start_clone(int site);
   // Promotes the replica, which has heard the primary's readiness.
   void promote_replica(int site, Takeover takeover);
   void set_eviction(int site, Eviction eviction);
   // Changes the options of all sites.
   void configure(const std::function<void(SiteOptions&)>& change);
+
+  // --- Pruning.
+  void add_pruning(Pruning pruning);
+  void check_for_pruned_values(Primary& primary);
 
   // --- Time.
   // Lets every process do all of its work once, after `duration`.
@@ -119,9 +129,8 @@ class World : public Simulation {
   Outcome outcome;
   Oracle oracle;
   bool memory_is_short = false;
-  bool has_pruned_urgently = false;    // An eviction may then be beyond cancelling.
-  Writes ever_pruned, ever_overtaken;  // Settling ends the doubts about these, but a backup can bring them back.
-  Writes replicated;                   // by any site's replica
+  Writes ever_overtaken;  // Settling ends the doubts about these, but a backup can bring them back.
+  Writes replicated;      // by any site's replica
   std::array<std::array<Path, kMaxMembers>, kMaxMembers> paths{};  // by sender and receiver
   std::map<ConnectionId, Connection> connections;
   std::vector<Site> sites;
@@ -140,6 +149,7 @@ class World : public Simulation {
 
  private:
   void upgrade_refused_sites();
+  void check_for_pruned_value(const Pruning& pruning, Dataset& data, std::string_view holder);
   bool carries(int from, int to, bool jitter);
   void transmit_to_callee(Connection& connection);
   void transmit_to_caller(Connection& connection, bool jitter);
@@ -147,6 +157,7 @@ class World : public Simulation {
   std::vector<Primary*> primaries();
 
   ConnectionId last_connection_ = 0;
+  std::vector<Pruning> prunings_;
 };
 
 // Runs a random history; see faults.cc.

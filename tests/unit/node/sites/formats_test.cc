@@ -27,8 +27,20 @@ void write_every_type(TestSite& site) {
 
 std::string packet_of(const TestSite& site, std::string_view keys) {
   const SiteState& state = site.state;
-  return encode_message(Packet{state.round, state.highest_round, state.clock.latest(), true, state.reports, keys, 0,
-                               false, false, state.term_ends, Routing{true, 0, {{3, 4}}}, state.flushes});
+  return encode_message(Packet{state.round,
+                               state.highest_round,
+                               state.clock.latest(),
+                               true,
+                               state.reports,
+                               keys,
+                               0,
+                               false,
+                               false,
+                               state.term_ends,
+                               Routing{true, 0, {{3, 4}}},
+                               state.flushes,
+                               Confirmation{5, state.clock.latest(), 6},
+                               {{7, 8}}});
 }
 
 class SiteFormats : public ::testing::Test {
