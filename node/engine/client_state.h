@@ -41,7 +41,7 @@ class ClientState final : public server::SessionData {
   int64_t written_offset = 0;   // the replication offset after this client's last write: WAIT's target
   AofOffset aof_offset{};       // and that of the append-only file: WAITAOF's
   Acknowledgements::WaitToken wait_token = 0;  // while it waits for replicas
-  enum class Wait : uint8_t { wait, waitaof, setslot };
+  enum class Wait : uint8_t { wait, waitaof, setslot, move };
   Wait waits_in = Wait::wait;  // the command that does
   struct InTimedWait;
   server::CountedState<InTimedWait> wait_ends;  // that wait has a timeout

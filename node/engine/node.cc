@@ -456,7 +456,8 @@ void Node::reset(server::Session& session) {
 }
 
 bool Node::unblock(server::Session& session, bool with_error) {
-  const std::string_view error = with_error ? "UNBLOCKED client unblocked via CLIENT UNBLOCK" : "";
+  constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+  const std::string_view error = with_error ? kUnblocked : "";
   if (blocking_->waits(session)) {
     blocking_->end_wait(session, error);
     return true;
@@ -467,9 +468,9 @@ bool Node::unblock(server::Session& session, bool with_error) {
   parts_.acknowledgements.cancel_wait(std::exchange(client.wait_token, 0));
   client.wait_ends = false;
   session.answer([&](resp::Writer& reply) {
-    if (with_error) {
-      reply.error(error);
-      statistics_->count_error(fmt::format("-{}", error));
+    if (with_error || client.waits_in == ClientState::Wait::move) {
+      reply.error(kUnblocked);
+      statistics_->count_error(fmt::format("-{}", kUnblocked));
     } else if (client.waits_in == ClientState::Wait::setslot) {
       reply.ok();
     } else if (client.waits_in == ClientState::Wait::waitaof) {

@@ -6,6 +6,7 @@ namespace holdfast::node {
 
 size_t AckWaits::count(const ReplicaTable& table, const AckTarget& target) const {
   if (target.synced) return table.acked_synced(target.offset);
+  if (target.open_slots) return table.acked_open_slots(target.offset);
   return target.offset <= committed_ ? table.acked(target.offset) : 0;
 }
 

@@ -14,8 +14,9 @@ namespace holdfast::node {
 struct AckTarget {
   int64_t offset = 0;  // of the stream, to be acknowledged by `replicas` replicas
   size_t replicas = 0;
-  bool synced = false;     // also on disk, in the replicas' own AOFs
-  AofOffset aof_offset{};  // of this node's AOF, to be on disk; 0: not required
+  bool synced = false;      // also on disk, in the replicas' own AOFs
+  AofOffset aof_offset{};   // of this node's AOF, to be on disk; 0: not required
+  bool open_slots = false;  // only replicas that read this node's open slots count
 };
 
 class Acknowledgements {

@@ -62,7 +62,7 @@ OpenSlotReaders ReplicaTable::open_slot_readers() const {
   bool others = false;
   for (const auto& [id, replica] : replicas_) {
     if (!replica.follows()) continue;
-    (replica.open_slots || replica.setslot ? readers.all : others) = true;
+    (replica.reads_open_slots() ? readers.all : others) = true;
     readers.setslot |= replica.setslot;
   }
   readers.all &= !others;
@@ -85,6 +85,12 @@ size_t ReplicaTable::acked(int64_t offset) const {
 size_t ReplicaTable::acked_synced(int64_t offset) const {
   return static_cast<size_t>(std::ranges::count_if(
       replicas_, [offset](const auto& item) { return item.second.acknowledges() && item.second.synced >= offset; }));
+}
+
+size_t ReplicaTable::acked_open_slots(int64_t offset) const {
+  return static_cast<size_t>(std::ranges::count_if(replicas_, [offset](const auto& item) {
+    return item.second.acknowledges() && item.second.reads_open_slots() && item.second.acked >= offset;
+  }));
 }
 
 void ReplicaTable::acknowledge_synced(uint64_t id, int64_t offset) {

@@ -64,6 +64,7 @@ struct AttachedReplica {
 
   bool attached() const { return phase != ReplicaPhase::announced; }
   bool keeps_data() const { return attached() && !observer; }
+  bool reads_open_slots() const { return open_slots || setslot; }
   bool follows() const { return keeps_data() && !payload_only; }  // it applies the stream, or is going to
   bool acknowledges() const {
     return phase == ReplicaPhase::online && !observer;
@@ -96,6 +97,7 @@ class ReplicaTable {
   // Counts the online replicas that acknowledged at least this offset, of those that count.
   size_t acked(int64_t offset) const;
   size_t acked_synced(int64_t offset) const;
+  size_t acked_open_slots(int64_t offset) const;
   // Returns whether `offset` is beyond the last acknowledged one.
   bool acknowledge(uint64_t id, int64_t offset, Instant now);
   void acknowledge_synced(uint64_t id, int64_t offset);

@@ -112,13 +112,29 @@ def test_a_move_continues_after_both_primaries_have_been_replaced(space):
     assert move.target.cli("MGET", "{b}moved", "{b}left").split() == ["2", "2"]
 
 
-def test_setslot_succeeds_although_a_replica_is_stalled(space):
+def test_a_move_waits_for_a_stalled_replica_but_not_for_one_that_has_ended(space):
     move = Move(space)
     replica = move.join(primary=move.source)
-    replica.pause()
-    setslot(move.source, "MIGRATING", move.target)
-    replica.resume()
-    wait_open(replica, move.migrating())
+    poll(lambda: node_id(replica) in move.source.cli("CLUSTER", "SLOTS"), 20, "the source knows that its replica has data")
+
+    def is_refused(*command):
+        replica.pause()
+        assert move.source.cli("INCR", "{c}").strip().isdigit()
+        move.source.cli("CONFIG", "SET", "cluster-node-timeout", 2000)
+        reply = move.source.cli("CLUSTER", *command)
+        move.source.cli("CONFIG", "SET", "cluster-node-timeout", 60000)
+        replica.resume()
+        return reply.startswith("NOREPLICAS")
+
+    assert is_refused("SETSLOT", SLOT, "MIGRATING", node_id(move.target))
+    move.begin()
+    assert open_slots(replica) == [move.migrating()]
+    move.migrate("{b}left")
+    assert is_refused("GETKEYSINSLOT", SLOT, 10)
+    replica.kill()
+    poll(lambda: " disconnected" in move.source.cli("CLUSTER", "REPLICAS", node_id(move.source)), 20, "the source has noticed")
+    move.source.cli("CONFIG", "SET", "cluster-node-timeout", 2000)
+    assert move.source.cli("CLUSTER", "GETKEYSINSLOT", SLOT, 10).strip() == ""
 
 
 def test_a_full_sync_names_the_open_slots(space):

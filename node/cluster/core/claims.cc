@@ -28,6 +28,7 @@ bool yields(const Shared& s, const Member& owner, unsigned slot, const Member& c
   // was this node's replica and was elected in the same epoch.
   const NodeId* target = s.table.migrating_to(slot);
   if (target != nullptr && *target == claimant.id) return true;
+  if (loses_tie(s, s.peers.at(claimant.id)) && s.imports->slots.has(slot)) return true;
   return s.health.won_epoch != epoch && s.peers.at(claimant.id).followed == owner.id;
 }
 
@@ -42,6 +43,7 @@ void inherit_imports(Step& step, const SlotSet& claims, uint64_t epoch) {
     if (owner != nullptr && owner->config_epoch > epoch) return;  // of two with the same, either may leave it
     s.edit.set_importing(slot, {});
     s.edit.give(slot, &s.myself());
+    note_import(step, slot, nullptr);
     ++inherited;
   });
   if (inherited == 0) return;
@@ -115,8 +117,10 @@ void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t e
     // Else a start would serve it. Of a migrating one it sends clients to the right place.
     if (owner == &s.myself() && s.table.migrating_to(slot) == nullptr) step.save_now();
     s.edit.give(slot, &claimant);
+    if (s.table.importing_from(slot) == nullptr) return;
+    if (&claimant == head) note_import(step, slot, nullptr);
     // Redis leaves such a slot with its former owner, and serves nothing any more if that is dead.
-    if (s.table.importing_from(slot) != nullptr) s.edit.set_importing(slot, claimant.id);
+    s.edit.set_importing(slot, claimant.id);
   });
   if (taken == 0) return;
   step.save_soon();
@@ -188,6 +192,7 @@ void adopt(Step& step, const SlotSet& slots) {
   Shared& s = step.s;
   if (slots.empty() || s.myself().is_replica()) return;
   slots.for_each([&](unsigned slot) {
+    if (s.table.importing_from(slot) != nullptr) note_import(step, slot, nullptr);
     s.edit.set_importing(slot, {});
     s.edit.give(slot, &s.myself());
   });
@@ -366,6 +371,7 @@ void take_over(Step& step, uint64_t epoch) {
   s.edit.become_primary(me);
   slots.for_each([&](unsigned slot) { s.edit.give(slot, &me); });
   settle_open_slots(s);
+  take_over_imports(s);
   me.config_epoch = epoch;
   s.health.won_epoch = epoch;
   s.edit.raise_epoch(epoch);
@@ -401,12 +407,15 @@ void follow(Step& step, const NodeId& primary) {
     step.around.hold = Hold::none;
     s.holding = {};
   }
-  if (!leads_own_shard(s, primary)) s.edit.close_slots();
+  const bool stays_in_shard = leads_own_shard(s, primary);
+  if (!stays_in_shard) s.edit.close_slots();
+  const std::optional<Imports> imports = stays_in_shard ? s.imports : std::nullopt;
   const SlotSet foreign = SlotSet::all() - (member != nullptr ? member->slots : SlotSet());
   foreign.for_each([&](unsigned slot) { step.actions.closed_slots.add(slot); });
   s.edit.become_replica(me, primary);
   forget_successors(s, me.id);
   s.leave_place();
+  if (imports) recall_imports(s, imports->slots, imports->offered, imports->last);
   s.manual = {};
   s.candidacy = {};
   step.save_now();

@@ -6,6 +6,7 @@
 #include "node/cluster/core/machine.h"
 #include "node/cluster/core/manual_failover.h"
 #include "node/cluster/core/members.h"
+#include "node/cluster/core/open_slots.h"
 #include "node/cluster/core/operator_orders.h"
 
 namespace holdfast::cluster {
@@ -81,6 +82,10 @@ Actions Cluster::take_back(const Surroundings& around) {
 }
 
 void Cluster::copy_open_slots(const SlotStates& states, Instant now) { machine_->copy_open_slots(states, now); }
+
+size_t Cluster::electable_replicas() const {
+  return cluster::electable_replicas(machine_->shared(), machine_->last_event());
+}
 
 void Cluster::key_migrated(unsigned slot, Instant now) { machine_->key_migrated(slot, now); }
 

@@ -36,6 +36,7 @@ struct Options {
   bool require_full_coverage = true;
   bool is_cache = false;              // the node has neither an AOF nor save points, so every restart empties it
   Millis replica_ping_period{10000};  // repl-ping-replica-period
+  Millis replication_timeout{60000};  // repl-timeout
   // Announced addresses; empty and 0: one's own.
   std::string announce_ip, announce_hostname, nodename;
   uint16_t port = 0, other_port = 0, bus_port = 0;  // with what is announced instead
@@ -139,6 +140,8 @@ class Cluster {
   // Applies the open slots that this replica's primary has sent. It returns no Actions, so that the role cannot change
   // in the middle of the primary's stream; next_deadline() is due instead.
   void copy_open_slots(const SlotStates& states, Instant now);
+  // Returns how many replicas must acknowledge a step of a move before the next one may follow (open_slots.h).
+  size_t electable_replicas() const;
   // Reports that MIGRATE has delivered a key of this slot. Without SETSLOT MIGRATING, that is the only sign that the slot
   // is moving. It returns no Actions either, because a command is running.
   void key_migrated(unsigned slot, Instant now);

@@ -107,7 +107,8 @@ bool might_outbid_successor(const Shared& s) {
   if (s.unconfirmed) return true;
   const Replicas replicas = replicas_since_absence(s);
   // Without a majority it learns nothing, and an operator must be able to repair the cluster.
-  return replicas == Replicas::awaited || (replicas == Replicas::away && s.health.reached_since);
+  const bool suspects_successor = replicas == Replicas::away || s.health.doubted_until;
+  return replicas == Replicas::awaited || (suspects_successor && s.health.reached_since);
 }
 
 bool take_epoch(Step& step) {

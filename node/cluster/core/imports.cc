@@ -126,11 +126,22 @@ void recall_imports(Shared& s, const SlotSet& slots, const SlotSet& offered, Ins
   note_heirs(s);
 }
 
+void take_over_imports(Shared& s) {
+  const std::optional<Imports> noted = std::exchange(s.imports, std::nullopt);
+  if (!noted || (noted->slots & s.myself().slots).empty()) return;
+  recall_imports(s, noted->slots & s.myself().slots, noted->offered, noted->last);
+  s.imports->place = Place::held;
+}
+
+bool loses_tie(const Shared& s, const Peer& claimant) {
+  return s.imports && s.imports->successor && s.imports->tied_on.contains(claimant.link);
+}
+
 void hear_answer_to_imports(Step& step, const Member& sender, const Header& header) {
   Shared& s = step.s;
   if (!s.imports) return;
   Imports& imports = *s.imports;
-  const Peer& peer = s.peers.at(sender.id);
+  Peer& peer = s.peers.at(sender.id);
   if (const auto postponed = s.postponed.find(sender.id); postponed != s.postponed.end()) {
     postponed->second = header.primary ? SlotSet() : postponed->second & header.slots & s.table.myself().slots;
     if (postponed->second.empty()) s.postponed.erase(postponed);
@@ -141,6 +152,12 @@ void hear_answer_to_imports(Step& step, const Member& sender, const Header& head
     imports.known_on.insert(peer.link);
   } else {
     imports.known_on.erase(peer.link);
+  }
+  if (!claims_none && !header.primary && header.config_epoch == s.myself().config_epoch &&
+      peer.confirmed >= imports.last) {
+    peer.ping_now |= imports.tied_on.insert(peer.link).second;
+  } else {
+    imports.tied_on.erase(peer.link);
   }
   const bool is_rival = imports.rival && imports.rival->id == sender.id;
   if (claims_none && is_rival && imports.place != Place::held) imports.rival.reset();
@@ -207,7 +224,9 @@ bool may_outbid_rival(Step& step) {
 
 bool imports_are_in_doubt(const Shared& s) {
   if (!s.postponed.empty()) return true;
-  if (!s.imports || !s.imports->rival || s.imports->place == Place::held) return false;
+  if (!s.imports || s.imports->place == Place::held) return false;
+  if (std::ranges::any_of(s.peers, [&](const auto& entry) { return loses_tie(s, entry.second); })) return true;
+  if (!s.imports->rival) return false;
   const Member* rival = s.table.find(s.imports->rival->id);
   return rival != nullptr && !rival->has(node_flag::kFailed);
 }
@@ -215,7 +234,7 @@ bool imports_are_in_doubt(const Shared& s) {
 void watch_imports(Step& step) {
   Shared& s = step.s;
   end_the_minute(step);
-  if (!s.imports) return;
+  if (!s.imports || s.myself().is_replica()) return;
   note_replicas(s);
   judge_unexpected_loss(step);
   const Place place = judge_place(s);

@@ -7,6 +7,8 @@
 // A slot may have gone on without this node's hearing of it, if it is migrating, or this node has been replaced, or has been away
 // and cannot rule that out. Then nobody is outbid, and the claimant is asked: its answer wins the slot, late messages and what
 // others say of it do so only when the minute is over.
+//
+// The replicas note the imports too, so that a successor defends them for the rest of the minute.
 #pragma once
 
 #include "node/cluster/core/step.h"
@@ -16,14 +18,21 @@ namespace holdfast::cluster {
 // How a claim has come. Only answers to this node's PINGs are sure to come in the order in which they were said.
 enum class Heard : uint8_t { in_answer, otherwise };
 
-// An operator has ended the import of a slot, from `source` if it had an owner.
+// The import of a slot into this node's shard has ended. `source`, if any, is asked whether it knows that.
 void note_import(Step& step, unsigned slot, const Member* source);
 
 // Stops defending a slot whose keys may have moved on to another node, which then has the better claim.
 void release_import(Shared& s, unsigned slot);
 
-// Restores at startup which slots were imported or released, and when the last import ended.
+// Restores, at startup or in a new role, which slots were imported or released, and when the last import ended.
 void recall_imports(Shared& s, const SlotSet& slots, const SlotSet& offered, Instant last);
+
+// Call when this node has taken its primary's slots.
+void take_over_imports(Shared& s);
+
+// Returns whether this node has been replaced, and a member insists on an imported slot in the same epoch. A source gives
+// way when it hears this node's claim, but it answers a PING before it reads it, so only its second answer counts.
+bool loses_tie(const Shared& s, const Peer& claimant);
 
 // Notes who knows of the imports, by an answer whose claims have been taken.
 void hear_answer_to_imports(Step& step, const Member& sender, const Header& header);

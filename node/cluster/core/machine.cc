@@ -93,7 +93,7 @@ Machine::Machine(const SavedNodes& saved, const Options& options, uint64_t seed,
     const auto longest = std::chrono::duration_cast<Millis>(std::max<Nanos>(ManualFailover::kHold, s.timeout()));
     s.health.doubted_until = around.now + std::min(*own.replaceable_until - around.wall, longest);
   }
-  if (const SlotSet imported = own.imported & s.table.myself().slots; !imported.empty()) {
+  if (const SlotSet imported = s.head() != nullptr ? own.imported & s.head()->slots : SlotSet(); !imported.empty()) {
     const Millis age = std::clamp<Millis>(around.wall - own.imported_at, Millis(0), Imports::kKeptFor);
     recall_imports(s, imported, own.offered, around.now - age);
   }
@@ -305,8 +305,8 @@ std::string Machine::saved_text(const Surroundings& around) const {
   }
   if (const Instant until = replaceable_until(shared_); until > around.now) own.replaceable_until = on_the_wall(until);
   if (shared_.imports && shared_.imports->place != Imports::Place::maybe_lost) {
-    own.imported = shared_.imports->slots & shared_.table.myself().slots;
-    own.offered = shared_.imports->offered & shared_.table.myself().slots;
+    own.imported = shared_.imports->slots;
+    own.offered = shared_.imports->offered;
     own.imported_at = on_the_wall(shared_.imports->last);
   }
   return nodes_file(shared_.table, own, shared_.options.tls_bus);
@@ -471,6 +471,7 @@ void Machine::hear_member(Step& step, LinkId number, Member& sender, const Messa
       hear_claims(step, sender, header, number == peer.link ? Heard::in_answer : Heard::otherwise);
       if (!header.primary) hear_epoch(step, sender);
       if (const auto* gossip = std::get_if<Gossip>(&message.body)) {
+        peer.runs_redis = dialect_of(header, *gossip) != Dialect::valkey;
         learn_details(step, sender, header, *gossip);
         hear_forgotten(step, gossip->forgotten);
         learn_gossip(step, sender, *gossip);

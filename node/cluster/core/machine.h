@@ -29,6 +29,7 @@ class Machine {
     return finish(step);
   }
   Instant next_deadline() const { return next_deadline_; }
+  Instant last_event() const { return last_event_; }
 
   void start(Step& step, const SlotSet& keys_in, const Restart& restart);
   void promoted(Step& step, const SlotSet& keys_in);

@@ -1,7 +1,10 @@
 #include "node/cluster/core/open_slots.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
+
+#include "node/cluster/core/imports.h"
 
 namespace holdfast::cluster {
 
@@ -59,11 +62,25 @@ void send_open_slots(Step& step) {
   step.actions.open_slots = std::move(states);
 }
 
+// This mirrors is_fresh() in elections.cc. A replica does not run for election before its first sync, after a restart
+// until it has reached its primary, or with old data. It counts the age from when it notices that its link is down.
+size_t electable_replicas(const Shared& s, Instant now) {
+  const Millis longest_absence = std::chrono::ceil<Millis>(s.oldest_data()) + s.options.replication_timeout;
+  return static_cast<size_t>(std::ranges::count_if(s.peers, [&](const auto& entry) {
+    const Peer& peer = entry.second;
+    if (peer.member->primary != s.myself().id || peer.runs_redis) return false;
+    const bool lacks_data = peer.confirmed && peer.member->offset == 0;
+    return !lacks_data && !peer.refused && now - peer.heard <= longest_absence;
+  }));
+}
+
 void copy_open_slots(Shared& s, const SlotStates& states, Instant now) {
   if (!s.table.myself().is_replica()) return;
   const uint64_t version = s.table.version();
   if (states.complete) s.edit.close_slots();
   for (const SetSlot& state : states.slots) {
+    if (state.to != SetSlot::To::migrating && s.table.migrating_to(state.slot) != nullptr)
+      release_import(s, state.slot);
     if (state.to == SetSlot::To::node) {
       end_move(s, state, now);
       continue;

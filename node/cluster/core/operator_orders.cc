@@ -159,7 +159,7 @@ struct Obey {
     const NodeId* source = s.table.importing_from(order.slot);
     const bool was_imported = target == &me && source != nullptr;
     if (was_imported && might_outbid_successor(s)) {
-      return fail("ERR This node has been away, and does not know yet whether it has been replaced. Try again");
+      return fail("ERR This node does not know yet whether it has been replaced. Try again");
     }
     if (const Member* owner = s.table.owner(order.slot); target == &me && owner != &me) {
       s.undo = [slot = order.slot, to = copy_of(owner ? &owner->id : nullptr), from = copy_of(source)](Step& later) {

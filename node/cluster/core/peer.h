@@ -55,6 +55,7 @@ struct Peer {
   std::optional<Instant> failed_since;     // since when it counts as FAIL here
   std::map<NodeId, Instant> reports;       // primaries that say it is down, and when they said so last
   bool unready = false;                    // it says that it is loading, or that it is an unconfirmed primary
+  bool runs_redis = false;                 // by its dialect, so it would not read open slots as a replica
   Instant ready_at;                        // when it last said otherwise
   std::optional<Instant> ok_since;         // since when it has said that its cluster state is ok
   SlotSet disowned;                        // slots that it claims no more; they stay its own until another claims them

@@ -79,7 +79,7 @@ struct Predecessor {
   SlotSet imports;  // that it had begun, and about which no operator has said anything since
 };
 
-// Slots that have lately been moved to this node (imports.h).
+// Slots that have lately been moved to this node's shard (imports.h).
 struct Imports {
   static constexpr Seconds kKeptFor{60};  // after the last one
 
@@ -103,6 +103,7 @@ struct Imports {
   std::set<NodeId> replicas{};        // of this node, also those that are primaries now
   std::optional<NodeId> successor{};  // has taken this node's other slots
   std::set<LinkId> known_on{};        // links on which a primary has answered since, and has claimed none of them
+  std::set<LinkId> tied_on{};         // links on which the last answer has claimed one in this node's own epoch
   std::optional<Rival> rival{};       // has the epoch to win some, and is neither outbid nor believed yet
   std::set<NodeId> heirs{};           // may inherit an earlier import of the same slots from their shard's primary
   unsigned outbid = 0;                // so many rivals, since the last one

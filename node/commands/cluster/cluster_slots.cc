@@ -81,18 +81,39 @@ std::optional<cluster::SetSlot> read_setslot(Call& call, size_t argc) {
   return std::nullopt;
 }
 
-// Replies once the replicas have the change, so that the next step of the move cannot outlive it. A replica that has
-// not acknowledged the previous change is not waited for again, because a reshard would then take hours.
+constexpr Millis kShortestReplicaWait{2000};
+
+// Holds back a reply on which the operator continues a move, until the replicas that could be elected have all that has
+// happened so far (node/cluster/core/open_slots.h). Returns false if the caller must reply now.
+bool awaits_electable_replicas(Call& call, ClusterControl& control, void (*reply)(resp::Writer&)) {
+  const size_t replicas = control.cluster().electable_replicas();
+  if (replicas == 0 || call.in_exec) return false;
+  const AckTarget target{.offset = call.node.replication().offset(), .replicas = replicas, .open_slots = true};
+  const Millis timeout = std::max(kShortestReplicaWait, std::chrono::ceil<Millis>(control.cluster().node_timeout()));
+  wait_for_replicas(call, ClientState::Wait::move, target, timeout.count(),
+                    [&control, replicas, reply](server::Session& session, size_t acked) {
+                      // A replica may have ended meanwhile.
+                      if (acked >= std::min(replicas, control.cluster().electable_replicas())) {
+                        return reply(session.reply());
+                      }
+                      session.reply().error(
+                          "NOREPLICAS A replica that could take over has not acknowledged this step, so the slot must "
+                          "not move yet. It stays open");
+                    });
+  return true;
+}
+
+// Gives the replicas time to apply any other change. A replica that has not acknowledged the previous one is not waited
+// for again, because a reshard would then take hours.
 void reply_once_replicated(Call& call, ClusterControl& control) {
-  constexpr int64_t kTimeoutMs = 2000;
   const cluster::Table& table = control.table();
   const auto follows_me = [&](const auto& entry) { return entry.second.primary == table.myself().id; };
   const int64_t offset = call.node.replication().offset();
   const size_t responsive = call.node.acknowledgements().acked(std::exchange(control.setslot_offset, offset));
   const size_t replicas = std::min(responsive, static_cast<size_t>(std::ranges::count_if(table.members(), follows_me)));
   if (replicas == 0) return call.reply.ok();
-  wait_for_replicas(call, ClientState::Wait::setslot, {.offset = offset, .replicas = replicas}, kTimeoutMs,
-                    [](server::Session& session, size_t) { session.reply().ok(); });
+  wait_for_replicas(call, ClientState::Wait::setslot, {.offset = offset, .replicas = replicas},
+                    kShortestReplicaWait.count(), [](server::Session& session, size_t) { session.reply().ok(); });
 }
 
 void set_slot(Call& call, ClusterControl& control) {
@@ -108,6 +129,8 @@ void set_slot(Call& call, ClusterControl& control) {
     if (at != std::string::npos) error.replace(at, cluster::NodeId::kLength, call.args[4]);
     return call.reply.error(error);
   }
+  const bool opens = order->to == cluster::SetSlot::To::migrating || order->to == cluster::SetSlot::To::importing;
+  if (opens && awaits_electable_replicas(call, control, [](resp::Writer& reply) { reply.ok(); })) return;
   const bool replicated = call.node.replication().offset() != offset && !call.node.is_replica();
   replicated && !call.in_exec ? reply_once_replicated(call, control) : call.reply.ok();
 }
@@ -141,7 +164,7 @@ void cluster_countkeysinslot(Call& call, ClusterControl&) {
   call.reply.integer(static_cast<int64_t>(VisibleKeys(call.node).keys_in_slot(static_cast<unsigned>(*slot))));
 }
 
-void cluster_getkeysinslot(Call& call, ClusterControl&) {
+void cluster_getkeysinslot(Call& call, ClusterControl& control) {
   const auto slot = read_integer(call, call.args[2]);
   if (!slot) return;
   const auto most = read_integer(call, call.args[3]);
@@ -156,6 +179,10 @@ void cluster_getkeysinslot(Call& call, ClusterControl&) {
       return found.size() < static_cast<size_t>(*most);
     });
   }
+  // The operator ends the move next. A successor that still had the keys would serve them beside the target.
+  const bool migrates = control.table().migrating_to(static_cast<unsigned>(*slot)) != nullptr;
+  const bool ends_move = migrates && *most > 0 && found.empty();
+  if (ends_move && awaits_electable_replicas(call, control, [](resp::Writer& reply) { reply.array(0); })) return;
   call.reply.array(found.size());
   for (const std::string_view key : found) call.reply.bulk(key);
 }

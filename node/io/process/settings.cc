@@ -99,6 +99,7 @@ cluster::Options cluster_options(const NodeOptions& options) {
   made.require_full_coverage = own.require_full_coverage;
   made.is_cache = replication_config(options).cache;
   made.replica_ping_period = options.replication.ping_period;
+  made.replication_timeout = options.replication.timeout;
   made.announce_ip = own.announce_ip;
   made.announce_hostname = own.announce_hostname;
   made.nodename = own.announce_nodename;

@@ -386,7 +386,7 @@ void ReplicaSender::go_online(uint64_t id) {
   const auto it = attachments_.find(id);
   if (!replica || it == attachments_.end()) return;
   replica->phase = ReplicaPhase::online;
-  if (replica->open_slots || replica->setslot) ++open_slot_arrivals_;
+  if (replica->reads_open_slots()) ++open_slot_arrivals_;
   replica->last_sign = env_.clock.now();
   it->second.source->send_stream();
   it->second.session->output_ready();

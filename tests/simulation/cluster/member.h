@@ -54,7 +54,7 @@ class Member : public simulation::SocketProcess {
   test::MemoryStateStore state_files;
   Data data;
   node::DataOrigin origin = node::DataOrigin::own;  // of the files that the next start loads
-  SlotSet keys_in;                                  // matters only to a node without nodes.conf
+  SlotSet keys_in;                                  // of slots that move, and on a node without nodes.conf
   Millis load_time{0};                              // of the next start
   bool loading = false;
   bool disk_fails = false;

@@ -102,9 +102,20 @@ void OurMember::stream_begun(Member& source, bool full_sync) {
 }
 
 void OurMember::read_open_slots(const Member& source) {
+  // A primary that recovers writes keeps its keys, because age_files() takes none of them.
+  if (!is_primary()) keys_in = source.is_ours() ? source.keys_in : SlotSet();
   if (!source.is_ours()) return;
   const auto& ours = static_cast<const OurMember&>(source);
   while (stream_read_ < ours.stream_.size()) copy_open_slots(ours.stream_[stream_read_++]);
+}
+
+size_t OurMember::ask_for_acknowledgements() {
+  stream_.emplace_back();
+  return stream_.size();
+}
+
+size_t OurMember::awaited_replicas() const {
+  return fault_ && fault_->moves_without_replicas() ? 0 : core_->electable_replicas();
 }
 
 std::string OurMember::open_slots() const {

@@ -58,6 +58,11 @@ class OurMember final : public Member, private node::ClusterRole::Host {
   std::string shown() const override;
   const cluster::Cluster& core() const { return *core_; }
 
+  // The wait of a step of a move. The question returns a position in the stream, which the replicas must have read.
+  size_t ask_for_acknowledgements();
+  size_t awaited_replicas() const;
+  bool has_read(size_t position) const { return replication.receives_stream() && stream_read_ >= position; }
+
  private:
   cluster::Surroundings around() const override;
   void act(cluster::Actions actions) override;

@@ -99,6 +99,11 @@ class FollowsAddresses : public PlantedFault {
   bool follows_addresses() const override { return true; }
 };
 
+class MovesWithoutReplicas : public PlantedFault {
+ public:
+  bool moves_without_replicas() const override { return true; }
+};
+
 class OverlooksHold : public PlantedFault {
  public:
   explicit OverlooksHold(cluster::Hold hold) : hold_(hold) {}
@@ -162,5 +167,6 @@ std::unique_ptr<PlantedFault> takes_loading_for_empty() { return std::make_uniqu
 std::unique_ptr<PlantedFault> discards_a_backup() { return std::make_unique<OverlooksHold>(cluster::Hold::restore); }
 std::unique_ptr<PlantedFault> restores_any_backup() { return std::make_unique<RestoresAnyBackup>(); }
 std::unique_ptr<PlantedFault> drops_open_slots() { return std::make_unique<DropsOpenSlots>(); }
+std::unique_ptr<PlantedFault> moves_without_replicas() { return std::make_unique<MovesWithoutReplicas>(); }
 
 }  // namespace holdfast::cluster_simulation

@@ -31,6 +31,7 @@ class PlantedFault {
   }
   virtual bool serves_without_majority() const { return false; }
   virtual bool follows_addresses() const { return false; }
+  virtual bool moves_without_replicas() const { return false; }
   virtual bool forgets_crashes() const { return false; }
   virtual void see(cluster::Surroundings& /*around*/) const {}
 };
@@ -54,5 +55,6 @@ std::unique_ptr<PlantedFault> takes_loading_for_empty();  // of a replica
 std::unique_ptr<PlantedFault> discards_a_backup();
 std::unique_ptr<PlantedFault> restores_any_backup();  // however long its successor has served
 std::unique_ptr<PlantedFault> drops_open_slots();     // as a replica
+std::unique_ptr<PlantedFault> moves_without_replicas();
 
 }  // namespace holdfast::cluster_simulation

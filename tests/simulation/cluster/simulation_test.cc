@@ -242,9 +242,18 @@ TEST(ClusterSimulation, NoSlotHasTwoServersWhileAnotherMoves) {
   run_seeds({1, 3}, [](uint64_t seed, bool traced) { return World(seed, Shape{}, traced).run_failover_amid_moves(); });
 }
 
-TEST(ClusterSimulation, ASuccessorThatMissedAMoveGivesUpTheSlot) {
+TEST(ClusterSimulation, AMoveDoesNotGetAheadOfTheSourcesSuccessor) {
   run_seeds({1, 5},
             [](uint64_t seed, bool traced) { return World(seed, Shape{}, traced).run_move_from_replaced_source(); });
+}
+
+TEST(ClusterSimulation, TheTargetsSuccessorKeepsAnImportedSlot) {
+  run_seeds({1, 5},
+            [](uint64_t seed, bool traced) { return World(seed, Shape{}, traced).run_move_to_replaced_target(); });
+}
+
+TEST(ClusterSimulation, AReplacedTargetYieldsToASourceWithTheSameEpoch) {
+  run_seeds({1, 8}, [](uint64_t seed, bool traced) { return World(seed, Shape{}, traced).run_move_in_shared_epoch(); });
 }
 
 // A simulator that finds nothing proves nothing: each planted fault must be found, and for what it is.
@@ -277,6 +286,7 @@ const Mistake kMistakes[] = {
     {"DiscardsABackup", discards_a_backup, &World::run_operated, {"is undone"}, Shape{}},
     {"RestoresAnyBackup", restores_any_backup, &World::run_operated, {"are lost", "is served by"}, Shape{}},
     {"DropsOpenSlots", drops_open_slots, &World::run_interrupted_move, {"open slots", "slot is open"}, Shape{}},
+    {"MovesWithoutReplicas", moves_without_replicas, &World::run_move_from_replaced_source, {"is served by"}, Shape{}},
 };
 
 class Planted : public testing::TestWithParam<Mistake> {};

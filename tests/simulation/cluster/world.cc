@@ -163,13 +163,11 @@ bool World::is_replaced_by_force(const Member& primary) const {
   });
 }
 
-// Call when a move ends. Replication is asynchronous, so a replica of the source may never have learned that it began.
-void World::note_uninformed_replicas(unsigned slot, const Member& source) {
+// Call when a move ends. Redis does not tell its replicas that a slot is migrating.
+void World::note_hidden_move(unsigned slot, const Member& source) {
+  if (source.is_ours()) return;
   for (const auto& member : members_) {
-    if (!member->is_ours() || member->followed != source.host) continue;
-    if (static_cast<const OurMember&>(*member).core().table().migrating_to(slot) == nullptr) {
-      missed_moves_[{slot, member->host}] = now();
-    }
+    if (member->followed == source.host) missed_moves_[{slot, member->host}] = now();
   }
 }
 
@@ -185,16 +183,15 @@ void World::check_serving() {
     std::vector<const Member*> servers;
     for (const auto& member : members_) {
       if (!member->serves(slot)) continue;
-      // Slots move without keys here, and for a key that it lacks the source sends clients to the target.
-      const bool sends_on =
-          member->is_ours() && static_cast<const OurMember&>(*member).core().table().migrating_to(slot) != nullptr;
+      // For a key that it lacks, the source sends clients to the target.
+      const bool sends_on = member->is_ours() && !member->keys_in.has(slot) &&
+                            static_cast<const OurMember&>(*member).core().table().migrating_to(slot) != nullptr;
       if (!sends_on) servers.push_back(member.get());
     }
     const auto is_excused = [&](const Member* server) {
-      return (!server->is_ours() && excuse("redis_also_serves_slot")) ||
+      return ((!server->is_ours() || has_missed_move(*server, slot)) && excuse("redis_also_serves_slot")) ||
              (forced_slots_.contains(slot) && excuse("slot_moved_without_source")) ||
-             (is_replaced_by_force(*server) && excuse("forced_failover")) ||
-             (has_missed_move(*server, slot) && excuse("successor_missed_move"));
+             (is_replaced_by_force(*server) && excuse("forced_failover"));
     };
     std::vector<std::string> who;
     for (const Member* server : servers) {
@@ -206,17 +203,23 @@ void World::check_serving() {
 
 // Who loses a slot deletes its keys. Those of a replaced primary are with its successor, as far as they were replicated.
 void World::check_imports() {
-  std::erase_if(imports_, [&](const auto& entry) {
-    const unsigned slot = entry.first;
-    const Member& target = *entry.second;
-    const bool replaced = std::ranges::any_of(members_, [&](const auto& member) {
-      return member->is_primary() && member->followed == target.host && member->primary_since >= target.primary_since;
+  for (auto entry = imports_.begin(); entry != imports_.end();) {
+    auto& [slot, holder] = *entry;
+    const auto successor = std::ranges::find_if(members_, [&](const auto& member) {
+      return member->is_primary() && member->followed == holder->host && member->primary_since >= holder->primary_since;
     });
-    if (!replaced && target.owner(slot) != target.id) {
-      fail("{} has lost slot {}, which it had imported, to {}", target.host, slot, target.owner(slot).view());
+    if (successor != members_.end()) {
+      holder = successor->get();
+      if (!holder->is_ours() || (!holder->keys_in.has(slot) && excuse("replicas_catch_up"))) {
+        entry = imports_.erase(entry);
+        continue;
+      }
     }
-    return replaced && excuse("importer_is_replaced");
-  });
+    if (!holder->keys_in.has(slot) || (!holder->is_primary() && holder->owner(slot) != holder->primary())) {
+      fail("{} has lost the keys of slot {}, which its shard had imported", holder->host, slot);
+    }
+    ++entry;
+  }
 }
 
 bool World::all_served() {

@@ -63,8 +63,12 @@ class World final : public Simulation {
   Outcome run_forced_failover();
   // An isolated primary is replaced while two other shards keep moving a slot between them.
   Outcome run_failover_amid_moves();
-  // A replica that does not know of a move replaces the source, and then misses the target's claim.
+  // The source's replica falls behind before or during a move, replaces the source, and cannot hear the target.
   Outcome run_move_from_replaced_source();
+  // The target of a move is replaced, and the source, which has not heard of the move's end, takes a higher epoch.
+  Outcome run_move_to_replaced_target();
+  // An isolated target ends a move in the epoch that the source takes too, and returns after it has been replaced.
+  Outcome run_move_in_shared_epoch();
 
   // A primary dies while a replica of another shard begins to copy its data.
   Outcome run_resettled();
@@ -91,7 +95,7 @@ class World final : public Simulation {
   void replicate(Member& member);
   void check_serving();
   bool is_replaced_by_force(const Member& primary) const;
-  void note_uninformed_replicas(unsigned slot, const Member& source);
+  void note_hidden_move(unsigned slot, const Member& source);
   bool has_missed_move(const Member& primary, unsigned slot) const;
   void check_imports();
   void write();
@@ -99,6 +103,11 @@ class World final : public Simulation {
   void inject();
   void partition();
   void move_slot();
+  void migrate_slot(uint16_t slot, Member& source, Member& target);
+  void assign_slot(uint16_t slot, Member& source, Member& target, bool with_keys);
+  void once_replicated(uint16_t slot, Member& primary, std::function<void()> next);
+  void await_replicas(uint16_t slot, const OurMember& primary, size_t position, Instant until,
+                      std::function<void()> next);
   void order_failover();
   void heal();
   void fix_dropped_slots();
@@ -123,7 +132,9 @@ class World final : public Simulation {
   void cause_election(size_t shard, Cause cause);
   Member& add_empty_shard();
   void open_move(uint16_t slot, Member& source, Member& target);
-  void end_move(uint16_t slot, const Member& source, Member& target);
+  void end_move(uint16_t slot, Member& target);
+  bool is_replicated(uint16_t slot, Member& primary);
+  bool move_keys(uint16_t slot, Member& source, Member& target);
   void change_primary(const std::vector<Member*>& shard);
 
   std::vector<Member*> current_primaries();        // by shard; requires that all are served
@@ -152,12 +163,12 @@ class World final : public Simulation {
   std::vector<unsigned> watched_;  // slots, of which the first ones are one a shard
   std::vector<unsigned> moved_;
   std::set<unsigned> given_to_reference_;
-  std::map<unsigned, const Member*> imports_;  // the node of ours that has been given each slot, with its keys
+  std::map<unsigned, const Member*> imports_;  // the node of ours that has each moved slot's keys
   std::set<unsigned> forced_slots_;  // given away behind the back of their source, which may go on serving them
   std::set<unsigned> broken_off_;    // moves
   std::set<unsigned> moving_;        // now
   std::map<size_t, Instant> forced_failovers_;                   // when each host last accepted CLUSTER FAILOVER FORCE
-  std::map<std::pair<unsigned, size_t>, Instant> missed_moves_;  // slot and host -> when the move ended
+  std::map<std::pair<unsigned, size_t>, Instant> missed_moves_;  // slot and host -> when a move from Redis ended
   Micros slowest_{500};
   bool writes_ = false;
   std::vector<std::vector<uint64_t>> acknowledged_;  // by shard

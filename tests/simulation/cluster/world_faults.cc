@@ -83,7 +83,7 @@ void World::order_failover() {
   if (forced) forced_failovers_[member.host] = now();
 }
 
-// As redis-cli moves one, without its keys.
+// As redis-cli moves one. All of its keys travel at once.
 void World::move_slot() {
   const unsigned slot = watched_[random().below(shape_.shards)] + 1 + static_cast<unsigned>(random().below(3));
   Member* source = serving(slot);
@@ -98,35 +98,80 @@ void World::move_slot() {
   }
   if (std::ranges::find(watched_, slot) == watched_.end()) watched_.push_back(slot);
   moved_.push_back(slot);
-  imports_.erase(slot);
   note("slot {} is to move from {} to {}", slot, source->host, target->host);
+  once_replicated(number, *target, [this, number, source, target] { migrate_slot(number, *source, *target); });
+}
+
+void World::migrate_slot(uint16_t slot, Member& source, Member& target) {
+  imports_.erase(slot);
   // If the source refuses, or an earlier move has left the keys elsewhere, redis-cli stops. This operator goes on without them.
-  const auto refused = source->order(SetSlot{.slot = number, .to = SetSlot::To::migrating, .node = target->id});
-  const bool with_keys = !refused && !broken_off_.contains(slot);
-  events().after(between(1, 300), [this, number, source, target, with_keys] {
-    const SetSlot assign{.slot = number, .to = SetSlot::To::node, .node = target->id};
-    if (!with_keys) forced_slots_.insert(number);  // a target that crashes may have saved it
-    if (target->order(assign)) {
-      broken_off_.insert(number);
-      moving_.erase(number);
-      return;
-    }
-    note("slot {} is given to {}", number, target->host);
-    note_uninformed_replicas(number, *source);
-    const auto is_reference_that_gets_it = [&](const auto& member) {
-      const bool has_replaced_target = member->is_primary() && member->followed == target->host;
-      return !member->is_ours() && (member.get() == target || has_replaced_target);
-    };
-    if (std::ranges::any_of(members_, is_reference_that_gets_it)) given_to_reference_.insert(number);
-    if (target->is_ours() && with_keys) imports_[number] = target;
-    events().after(between(1, 5), [this, assign, source, target] {
-      moving_.erase(assign.slot);
-      source->order(assign);
-      for (const auto& member : members_) {
-        if (member.get() != source && member.get() != target && member->up && member->is_primary())
-          member->order(assign);
-      }
+  if (source.order(SetSlot{.slot = slot, .to = SetSlot::To::migrating, .node = target.id}) ||
+      broken_off_.contains(slot)) {
+    return events().after(between(1, 300),
+                          [this, slot, &source, &target] { assign_slot(slot, source, target, false); });
+  }
+  source.keys_in.add(slot);
+  once_replicated(slot, source, [this, slot, &source, &target] {
+    if (!target.is_running(now()) || !target.is_primary()) return static_cast<void>(moving_.erase(slot));
+    note("the keys of slot {} are migrated", slot);
+    source.keys_in.remove(slot);
+    target.keys_in.add(slot);
+    broken_off_.insert(slot);  // until it is assigned
+    once_replicated(slot, source, [this, slot, &source, &target] {
+      events().after(between(1, 300), [this, slot, &source, &target] { assign_slot(slot, source, target, true); });
     });
+  });
+}
+
+void World::assign_slot(uint16_t slot, Member& source, Member& target, bool with_keys) {
+  const SetSlot assign{.slot = slot, .to = SetSlot::To::node, .node = target.id};
+  if (!with_keys) forced_slots_.insert(slot);  // a target that crashes may have saved it
+  if (target.order(assign)) {
+    broken_off_.insert(slot);
+    moving_.erase(slot);
+    return;
+  }
+  note("slot {} is given to {}", slot, target.host);
+  note_hidden_move(slot, source);
+  const auto is_reference_that_gets_it = [&](const auto& member) {
+    const bool has_replaced_target = member->is_primary() && member->followed == target.host;
+    return !member->is_ours() && (member.get() == &target || has_replaced_target);
+  };
+  if (std::ranges::any_of(members_, is_reference_that_gets_it)) given_to_reference_.insert(slot);
+  if (with_keys) broken_off_.erase(slot);
+  if (target.is_ours() && with_keys) imports_[slot] = &target;
+  events().after(between(1, 5), [this, assign, &source, &target] {
+    moving_.erase(assign.slot);
+    source.order(assign);
+    for (const auto& member : members_) {
+      if (member.get() != &source && member.get() != &target && member->up && member->is_primary())
+        member->order(assign);
+    }
+  });
+}
+
+// Goes on with a move when a node replies to its last step, as in cluster_slots.cc. After an error the operator stops.
+void World::once_replicated(uint16_t slot, Member& primary, std::function<void()> next) {
+  if (!primary.is_ours()) return next();
+  auto& ours = static_cast<OurMember&>(primary);
+  await_replicas(slot, ours, ours.ask_for_acknowledgements(), now() + Seconds(2), std::move(next));
+}
+
+void World::await_replicas(uint16_t slot, const OurMember& primary, size_t position, Instant until,
+                           std::function<void()> next) {
+  const auto has_it = [&](const auto& member) {
+    return member->is_ours() && member->followed == primary.host &&
+           static_cast<const OurMember&>(*member).has_read(position);
+  };
+  if (!primary.up || !primary.is_primary() || now() > until) {
+    note("the move of slot {} stops at {}", slot, primary.host);
+    moving_.erase(slot);
+    return;
+  }
+  const auto acknowledged = static_cast<size_t>(std::ranges::count_if(members_, has_it));
+  if (primary.is_running(now()) && acknowledged >= primary.awaited_replicas()) return next();
+  events().after(Millis(5), [this, slot, &primary, position, until, next = std::move(next)] {
+    await_replicas(slot, primary, position, until, next);
   });
 }
 
@@ -143,6 +188,7 @@ void World::heal() {
   run_for(Seconds(1));
   for (const auto& member : members_) events().run_until(std::max(now(), member->stalled_until));
   while (std::ranges::any_of(members_, [](const auto& member) { return member->loading; })) run_for(Millis(100));
+  while (!moving_.empty()) run_for(Millis(100));
   // Moves that were broken off are ended by the operator.
   for (const unsigned slot : moved_) {
     excuse("operator_closes_slot");

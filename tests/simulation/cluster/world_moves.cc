@@ -27,10 +27,25 @@ void World::open_move(uint16_t slot, Member& source, Member& target) {
 }
 
 // Only the target is told, as if the operator's other commands were still on their way.
-void World::end_move(uint16_t slot, const Member& source, Member& target) {
-  note_uninformed_replicas(slot, source);
+void World::end_move(uint16_t slot, Member& target) {
   note("slot {} is given to {}", slot, target.host);
   if (const auto error = target.order(cluster::SetSlot{slot, cluster::SetSlot::To::node, target.id})) fail(*error);
+}
+
+// Returns whether the node acknowledges the last step of a move.
+bool World::is_replicated(uint16_t slot, Member& primary) {
+  bool acknowledged = false;
+  moving_.insert(slot);
+  once_replicated(slot, primary, [&] { acknowledged = moving_.erase(slot) > 0; });
+  while (moving_.contains(slot)) run_for(Millis(5));
+  return acknowledged;
+}
+
+// Returns whether the source then reports that the slot is empty.
+bool World::move_keys(uint16_t slot, Member& source, Member& target) {
+  source.keys_in.remove(slot);
+  target.keys_in.add(slot);
+  return is_replicated(slot, source);
 }
 
 void World::change_primary(const std::vector<Member*>& shard) {
@@ -100,7 +115,7 @@ Outcome World::run_failover_amid_moves() {
   for (size_t move = 0; move < 40 && !failed(); ++move) {
     Member &source = *members_[1 + move % 2], &target = *members_[2 - move % 2];
     open_move(slot, source, target);
-    end_move(slot, source, target);
+    end_move(slot, target);
     run_for(Millis(50));
   }
   network().heal();
@@ -113,18 +128,70 @@ Outcome World::run_move_from_replaced_source() {
   Member &source = *members_[0], &target = *members_[1], &replica = *members_[shape_.shards];
   const auto slot = static_cast<uint16_t>(watched_[0] + 1);
   watched_.push_back(slot);
-  replica.lags = true;
+  source.keys_in.add(slot);
+  replica.lags = chance(0.5);
   open_move(slot, source, target);
+  const bool is_open = is_replicated(slot, source);
+  replica.lags = true;
+  const bool is_empty = is_open && move_keys(slot, source, target);
   crash(source, false, 5 * shape_.node_timeout);
   wait_until(Seconds(2), "the replica takes over", [&] { return replica.serves(slot); });
   replica.lags = false;
   run_for(between(0, 500));
   network().cut_both_ways(replica.host, target.host);
-  end_move(slot, source, target);
-  imports_[slot] = &target;
+  if (is_empty) end_move(slot, target);
   run_for(3 * shape_.node_timeout);
   network().heal();
   wait_for_agreement();
+  return finish(outcome_);
+}
+
+Outcome World::run_move_to_replaced_target() {
+  warm_up();
+  Member &source = *members_[0], &target = *members_[1], &replica = *members_[shape_.shards + 1];
+  const auto slot = static_cast<uint16_t>(watched_[0] + 1);
+  watched_.push_back(slot);
+  open_move(slot, source, target);
+  if (!move_keys(slot, source, target)) fail("the keys do not move");
+  // The source still hears of new epochs from the third shard, but nobody hears its claim and corrects it.
+  for (const auto& member : members_) network().cut(source.host, member->host, member.get() != &source);
+  for (const Member* member : {&target, &replica}) network().cut_both_ways(source.host, member->host);
+  end_move(slot, target);
+  imports_[slot] = &target;
+  run_for(Millis(50));
+  if (const auto error = replica.order(cluster::TakeOver{})) fail(*error);
+  wait_until(Seconds(1), "the manual failover", [&] { return replica.is_primary(); });
+  wait_until(Seconds(1), "the source takes a higher epoch",
+             [&] { return !source.order(cluster::BumpEpoch{}) && source.config_epoch() > replica.config_epoch(); });
+  network().heal();
+  run_for(Seconds(1));
+  wait_for_agreement();
+  if (serving(slot) != &replica) fail("the successor does not serve the slot");
+  return finish(outcome_);
+}
+
+Outcome World::run_move_in_shared_epoch() {
+  using cluster::SetSlot;
+  warm_up();
+  Member &source = *members_[0], &target = *members_[1], &replica = *members_[shape_.shards + 1];
+  const auto slot = static_cast<uint16_t>(watched_[0] + 1), other = static_cast<uint16_t>(watched_[2] + 1);
+  watched_.push_back(slot);
+  open_move(slot, source, target);
+  open_move(other, *members_[2], target);  // keeps the target a primary when it has been replaced
+  run_for(Millis(50));
+  network().isolate(target.host);
+  end_move(other, target);
+  end_move(slot, target);
+  if (const auto error = source.order(cluster::BumpEpoch{})) fail(*error);
+  if (source.config_epoch() != target.config_epoch()) fail("the epochs differ");
+  wait_until(Seconds(2), "the replica takes over", [&] { return replica.serves(watched_[1]); });
+  for (Member* member : {&source, &replica}) member->order(SetSlot{.slot = slot, .to = SetSlot::To::stable});
+  replica.order(SetSlot{.slot = other, .to = SetSlot::To::stable});
+  network().heal();
+  run_for(Seconds(3));
+  wait_for_agreement();
+  if (serving(slot) != &source)
+    fail("the source has lost the slot, and what it has written since the move was called off");
   return finish(outcome_);
 }
 

@@ -305,6 +305,18 @@ TEST_F(ATarget, ThatReturnsEndsNoImportBeforeItsReplicaHasAnswered) {
   EXPECT_EQ(epoch(), 10U);
 }
 
+// The new epoch would win all slots back from the successor.
+TEST_F(ATarget, EndsNoImportAfterVotingForItsOwnReplacement) {
+  hear_answers(as_replica());
+  order({.slot = 151, .to = SetSlot::To::importing, .node = node(kPeer)});
+  Message request = vote_request(8);
+  request.header.primary = node(kMe);
+  request.header.config_epoch = epoch();
+  request.header.slots = core_->table().myself().slots;
+  ASSERT_TRUE(std::ranges::contains(sent(hear(request)), MessageType::vote));
+  EXPECT_FALSE(core_->order(SetSlot{.slot = 151, .to = SetSlot::To::node, .node = node(kMe)}, around_).result);
+}
+
 // An operator may have given its slots to others meanwhile.
 TEST_F(ATarget, GivesInAfterALongAbsence) {
   around_.wall += Seconds(3600);
@@ -363,6 +375,23 @@ TEST_F(ATarget, ThatIsReplacedFollowsItsSuccessorIfTheSlotHasGoneOn) {
   answer(9, true);
   EXPECT_EQ(core_->table().myself().primary, node(kThird));
   EXPECT_EQ(epoch(), 6U);
+}
+
+// A source that is still migrating the slot gives way after its first answer, so both would give the slot up.
+TEST_F(ATarget, ThatIsReplacedYieldsToTheSecondAnswerInItsOwnEpoch) {
+  be_replaced();
+  answer(6, true);
+  EXPECT_TRUE(has_the_slot());
+  EXPECT_FALSE(core_->table().ok());
+  answer(6, true);
+  EXPECT_FALSE(has_the_slot());
+}
+
+TEST_F(ATarget, ThatIsNotReplacedYieldsNothingInItsOwnEpoch) {
+  have_no_other_slots();
+  restart(saved_);
+  for (int i = 0; i < 3; ++i) answer(6, true);
+  EXPECT_TRUE(has_the_slot());
 }
 
 }  // namespace

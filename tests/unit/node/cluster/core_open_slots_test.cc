@@ -106,6 +106,45 @@ TEST_F(OpenSlotsTest, APrimaryHandsOverOnlyToReplicasThatKnowThem) {
   EXPECT_TRUE(core_->leaving());
 }
 
+TEST_F(OpenSlotsTest, AMoveWaitsForTheReplicasThatCouldBeElected) {
+  begin_as_primary("0-99");
+  EXPECT_EQ(core_->electable_replicas(), 1U) << "nothing is known of it yet";
+  Message replica = as_replica();
+  replica.header.takes_client_address = true;
+  hear_answers(replica);
+  EXPECT_EQ(core_->electable_replicas(), 0U) << "it has no data";
+  replica.header.offset = 1000;
+  (void)hear(replica);
+  EXPECT_EQ(core_->electable_replicas(), 1U);
+  end_process(17002);
+  EXPECT_EQ(core_->electable_replicas(), 0U) << "it must reach this node after its restart";
+  (void)pass(Seconds(80));
+  EXPECT_EQ(core_->electable_replicas(), 1U) << "it may be running behind a partition";
+  (void)pass(Seconds(2));
+  EXPECT_EQ(core_->electable_replicas(), 0U) << "its data is too old";
+}
+
+TEST_F(OpenSlotsTest, AMoveDoesNotWaitForRedis) {
+  begin_as_primary("0-99");
+  Message replica = as_replica();
+  replica.header.offset = 1000;
+  (void)hear(replica);
+  EXPECT_EQ(core_->electable_replicas(), 0U);
+}
+
+TEST_F(OpenSlotsTest, ASuccessorDefendsAnImportedSlotUnlessItWasMovingOn) {
+  begin_as_replica();
+  copy("100<" + peer_ + ",101<" + peer_ + ",");
+  (void)hear(claim(kThird, 7002, 6, 0, 101));
+  copy("100=" + third_ + ",101=" + third_ + ",101>" + peer_ + ",101=" + peer_ + ",");
+  (void)order(SaveConfig{});
+  restart(saved_);
+  (void)order(TakeOver{TakeOver::How::takeover});
+  const SlotSet lost = hear(claim(kPeer, 7001, 9)).lost_slots;
+  EXPECT_FALSE(lost.has(100));
+  EXPECT_TRUE(lost.has(101));
+}
+
 TEST_F(OpenSlotsTest, AReplicaKeepsThemOverARestartAndItsPromotion) {
   begin_as_replica();
   const std::string text = "5>" + peer_ + ",150<" + peer_ + ",";

@@ -505,9 +505,21 @@ class WithAReplica : public ClusterTest {
   std::string late_reply() { return shown(std::exchange(me.reply().buffer(), {})); }
 };
 
-TEST_F(WithAReplica, SetslotWaitsForTheReplicaIfSomethingHasChanged) {
-  EXPECT_EQ(ask("CLUSTER SETSLOT 5 MIGRATING " + kOther), "");
-  EXPECT_EQ(replication.waited, "100 1 2000");
+TEST_F(WithAReplica, EachStepOfAMoveWaitsForTheReplicaEvenIfItIsRepeated) {
+  const std::string opening = "CLUSTER SETSLOT 5 MIGRATING " + kOther;
+  for (const std::string& step : {opening, opening, std::string("CLUSTER GETKEYSINSLOT 5 10")}) {
+    EXPECT_EQ(ask(step), "");
+    EXPECT_EQ(std::exchange(replication.waited, {}), "100 1 15000");
+    EXPECT_TRUE(member.unblock(me, false));
+    EXPECT_TRUE(late_reply().starts_with("-UNBLOCKED"));
+  }
+  EXPECT_EQ(ask("CLUSTER GETKEYSINSLOT 6 10"), "*0|") << "that slot is not migrating";
+}
+
+TEST_F(WithAReplica, SetslotWaitsForTheReplicaIfItHasClosedASlot) {
+  ASSERT_TRUE(control.order(cluster::SetSlot{5, cluster::SetSlot::To::migrating, *RunId::parse(kOther)}));
+  EXPECT_EQ(ask("CLUSTER SETSLOT 5 STABLE"), "");
+  EXPECT_EQ(replication.waited, "200 1 2000");
   EXPECT_TRUE(member.unblock(me, false));
   EXPECT_EQ(late_reply(), "+OK|");
   EXPECT_EQ(ask("CLUSTER SETSLOT 6 STABLE"), "+OK|") << "nothing has changed";

@@ -44,6 +44,15 @@ TEST(ReplicaTable, AnObserverIsInNoCountOfReplicas) {
   EXPECT_EQ(table.silent(kStart + Seconds(61), Seconds(60)), (std::vector<uint64_t>{1, 2}));
 }
 
+TEST(ReplicaTable, OnlyAReplicaThatReadsOpenSlotsAcknowledgesThem) {
+  ReplicaTable table;
+  online(table, 1, 10);
+  online(table, 2, 10).open_slots = true;
+  online(table, 3, 5).setslot = true;
+  EXPECT_EQ(table.acked_open_slots(5), 2u);
+  EXPECT_EQ(table.acked_open_slots(10), 1u);
+}
+
 TEST(ReplicaTable, OnlyAHoldfastThatDoesNotReadSettingsIsOutdated) {
   EXPECT_TRUE(AttachedReplica{.holdfast = true}.is_outdated());
   EXPECT_TRUE(AttachedReplica{.copy = RunId()}.is_outdated());
