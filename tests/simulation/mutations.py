@@ -230,7 +230,7 @@ MUTATIONS = [
     Mutation("flush-clears-each-key", SITES, "node/sites/site_flush.cc", "has_flush = members_apply_flushes();", "has_flush = false;"),
     Mutation("flush-is-not-relayed", SITES, SITE_EXCHANGE, "if (site_.edits.relays) ++site_.flushes_version;", ""),
     Mutation("flush-loses-the-expiry", SITE_SCENARIOS, KEY_MERGE, "header_.expiry && known.round < clear.round", "false"),
-    Mutation("rounds-outrun-a-flush", SITE_SCENARIOS, "node/sites/site_upkeep.cc", " || site_.state.has_unapplied_flush()", ""),
+    Mutation("rounds-outrun-a-flush", SITE_SCENARIOS, "node/sites/site_upkeep.cc", "abilities, site_.state.has_unapplied_flush()", "abilities, false"),
     # Sites relay only around a failed site link.
     Mutation("relaying-does-not-resend", SITES, "node/sites/site_upkeep.cc", "peer.link->exchange->resend();", "{}"),
     Mutation("direct-writes-overtake", SITES, SITE_EXCHANGE, "if (waits_for_earlier_writes(packet)) return {false};", ""),
