@@ -182,6 +182,7 @@ void Membership::follow(const Endpoint& primary, const Following& how) {
   announced_.clear();
   state_.replicas.clear();
   state_.stale_up_to = -1;
+  written_last_second_ = 0;  // a full sync may lower the offsets
   std::erase(state_.followed, primary);
   state_.followed.push_back(primary);
   if (state_.followed.size() > kMaxFollowed) state_.followed.erase(state_.followed.begin());

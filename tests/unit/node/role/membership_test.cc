@@ -385,6 +385,23 @@ TEST_F(MembershipTest, ACacheStaysEmptyRatherThanCopyAStaleReplica) {
   EXPECT_TRUE(stream_.history().descends_from({{{kSavedId}}, 200, 200}));
 }
 
+// After a crash, it would take its replicas for stale, and not recover its last writes from them.
+TEST_F(MembershipTest, APrimaryDoesNotJudgeItsReplicasByTheOffsetsOfAnEarlierTerm) {
+  config_.has_log = true;
+  stream_.supersede(kSavedId, {}, 9000);
+  start(std::nullopt);
+  role_.loaded(true);
+  attach_peer();
+  role_.replicas_changed();
+  ASSERT_TRUE(role_.replicaof(kPeer.host, kPeer.port));
+  sync_from(source_at(0));
+  ASSERT_TRUE(role_.replicaof_no_one());
+  attach_peer();
+  env_.rows[0].offset = stream_.offset();
+  role_.replicas_changed();
+  EXPECT_EQ(saved_state().value().stale_up_to, -1);
+}
+
 TEST_F(MembershipTest, APrimaryWithoutPersistenceNeverSupersedesReplicasThatPersist) {
   config_.cache = true;
   MemberState state = member(true);
