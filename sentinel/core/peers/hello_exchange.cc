@@ -5,7 +5,6 @@
 #include "common/base/ip_address.h"
 #include "sentinel/core/links/pacing.h"
 #include "sentinel/core/peers/twins.h"
-#include "sentinel/core/rules/adapter.h"
 
 namespace holdfast::sentinel {
 
@@ -110,9 +109,9 @@ std::optional<NewConfiguration> HelloExchange::hear(Step& step, std::string_view
   if (!p->peers.contains(hello->run_id) && !p->knows(hello->primary) && through != p->node->address)
     return std::nullopt;
   // This sentinel must not count its predecessor at the same address as a peer, which would raise the majority for good. A
-  // node repeats such old hellos when it catches up on the replication stream, but a serving primary never does.
-  const bool may_be_repeated = !through.host.empty() && (through != p->node->address || !is_serving(p->node->info));
-  if (may_be_repeated && !p->peers.contains(hello->run_id) && own_addresses_.contains(sender)) return std::nullopt;
+  // node publishes such old hellos when it catches up on the replication stream, or after a stall.
+  if (!through.host.empty() && !p->peers.contains(hello->run_id) && own_addresses_.contains(sender))
+    return std::nullopt;
   // In a joined group, only group-members adds a peer or changes its address.
   if (p->joined && !p->peers.contains(hello->run_id)) return std::nullopt;
   PeerView& view = p->joined ? p->peers.at(hello->run_id) : sender_of(step, *p, *hello);

@@ -86,18 +86,20 @@ TEST_F(Discovery, ANewIdAtAKnownAddressReplaces) {
   EXPECT_TRUE(harness.noticed("+sentinel sentinel " + id('d').str()));
 }
 
-// A replica that catches up on the replication stream publishes old hellos again.
+// Old hellos come from a replica that catches up on the replication stream, and from a primary that has stalled.
 TEST_F(Discovery, ItsOwnPredecessorIsNoPeer) {
   harness.run_for(3s);
-  const auto link = std::ranges::find_if(
-      harness.links, [](const auto& open) { return open.second == std::pair(kReplica1, LinkKind::pubsub); });
-  ASSERT_NE(link, harness.links.end());
-  const LinkId through_replica = link->first;
-  const Endpoint own_address{"10.9.9.9", 26379};
-  harness.perform(
-      harness.core.hello_on_link(through_replica, hello(own_address, id('d'), 4, kPrimary, 0), harness.now));
-  EXPECT_EQ(peers(), 2u);
-  harness.perform(harness.core.hello_on_link(through_replica, hello(kNew, id('e'), 4, kPrimary, 0), harness.now));
+  const auto hear_through = [&](const Endpoint& node, const Endpoint& sentinel, char digit) {
+    const auto link = std::ranges::find_if(
+        harness.links, [&](const auto& open) { return open.second == std::pair(node, LinkKind::pubsub); });
+    ASSERT_NE(link, harness.links.end());
+    harness.perform(harness.core.hello_on_link(link->first, hello(sentinel, id(digit), 4, kPrimary, 0), harness.now));
+  };
+  for (const Endpoint& node : {kReplica1, kPrimary}) {
+    hear_through(node, {"10.9.9.9", 26379}, 'd');
+    EXPECT_EQ(peers(), 2u) << node.host;
+  }
+  hear_through(kReplica1, kNew, 'e');
   EXPECT_EQ(peers(), 3u);
 }
 
