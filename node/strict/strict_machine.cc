@@ -399,7 +399,7 @@ Result<> StrictMachine::heard(const RecordNews& news) {
   }
   list_->keeper_heard(news.sentinel, env_.clock.now());
   if (news.forgotten) {
-    list_->forget_keeper(*news.forgotten);
+    list_->forget_keeper(*news.forgotten, env_.clock.now());
   } else if (!news.promised) {
     list_->saved(news.version, news.sentinel);
   }

@@ -120,6 +120,11 @@ void VoterList::keeper_heard(const RunId& keeper, Instant now) {
   count_keepers();
 }
 
+// While a group grows, an old sentinel may not know a new one yet. The record must not lose and regain that one without a pause.
+void VoterList::forget_keeper(const RunId& keeper, Instant now) {
+  if (!returned_.contains(keeper) || now >= live_until_[keeper]) leaving_.insert(keeper);
+}
+
 // Until a keeper has reported, silence says nothing.
 void VoterList::count_keepers() {
   if (live_until_.empty()) return;
@@ -264,7 +269,7 @@ void VoterList::propose(const std::vector<RunId>& lost, Instant now) {
   }
   for (const RunId& sentinel : offered_) {
     if (record_.has_keeper(sentinel) || record_.keepers.size() >= GroupRecord::kMaxMembers) continue;
-    leaving_.erase(sentinel);
+    if (leaving_.erase(sentinel) > 0) returned_.insert(sentinel);
     if (!publish(record_.voters, with(record_.keepers, sentinel))) continue;
     // Another offer may come from the same sentinel after a restart, and it would never save a record that names both of
     // its keeper IDs. The sentinels that can save this record offer themselves again.

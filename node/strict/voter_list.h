@@ -69,7 +69,7 @@ class VoterList {
   // A sentinel has reported on any record, as it does every few seconds.
   void keeper_heard(const RunId& keeper, Instant now);
   // A sentinel has reported that this keeper is gone.
-  void forget_keeper(const RunId& sentinel) { leaving_.insert(sentinel); }
+  void forget_keeper(const RunId& keeper, Instant now);
 
   // Recomputes what is committed, and changes the list if there is reason to.
   void advance(Instant now);
@@ -144,6 +144,7 @@ class VoterList {
   std::map<RunId, Copy> copies_;
   std::set<RunId> offered_;                 // sentinels that would keep the record
   std::set<RunId> leaving_;                 // keepers that are gone for good
+  std::set<RunId> returned_;                // keepers that have offered themselves again after that
   std::map<RunId, Instant> live_until_;     // by keeper
   Instant guarded_until_ = Instant::max();  // a majority of the keepers counts as live until then
   bool unguarded_ = false;

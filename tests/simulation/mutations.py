@@ -154,7 +154,7 @@ MUTATIONS = [
              "return has_our_name && !is_supervised_by_others(step, p, member) && !has_parted_from_us(step, p, node);",
              "return true;"),
     Mutation("foreign-replica-is-listed-again", group("found_again"), "sentinel/core/observation/hearsay.cc",
-             "p.group.rejected.try_emplace(node.address);", "{}"),
+             "GroupIdentity::Rejection& rejection = p.group.rejected[node.address];", "GroupIdentity::Rejection rejection;"),
     Mutation("retired-hosts-take-a-member", group("boot_retired_majority"), "sentinel/core/joining/member_search.cc",
              "return Roster(p).speak_for_group(others.size());", "return false;"),
     Mutation("nodes-inherit-no-entries", group("link_drill"), "node/role/membership.cc",

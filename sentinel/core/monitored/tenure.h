@@ -23,8 +23,9 @@ struct GroupIdentity {
   Instant watched_since;
   std::optional<Instant> primary_reached_at;  // when a node at the primary's address first reported that it had loaded
 
-  // The nodes with a group ID that were known by hearsay, and did not prove to be members.
+  // The nodes that were known by hearsay, and did not prove to be members.
   struct Rejection {
+    bool has_group = false;  // otherwise it may be a rebuilt member
     int count = 0;
     Instant ask_at = kNever;
   };

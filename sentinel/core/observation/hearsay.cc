@@ -71,7 +71,8 @@ bool replicates_with_group(const Step& step, const MonitoredPrimary& p, const No
 
 // Returns whether the node's group has continued without any of the members that this sentinel knows.
 bool has_parted_from_us(Step& step, const MonitoredPrimary& p, const Node& node) {
-  if (node.info.role == Role::replica && p.group.rejected.contains(node.info.primary)) return true;
+  const auto source = p.group.rejected.find(node.info.primary);
+  if (node.info.role == Role::replica && source != p.group.rejected.end() && source->second.has_group) return true;
   const std::vector<Endpoint>& members = node.info.member->members;
   return !members.empty() && std::ranges::none_of(members, [&](const Endpoint& member) {
     return is_usable(member, step.globals) && is_proven_member(step, p, step.known(member, node.address));
@@ -98,14 +99,15 @@ bool judge_hearsay(Step& step, MonitoredPrimary& p, Node& node) {
     step.save_soon();
     return true;
   }
-  if (p.group.id && group_id_of(node.info) == p.group.id) {
-    GroupIdentity::Rejection& rejection = p.group.rejected[node.address];
+  // Each INFO of another node may name this one again. If it entered and left the list of members each time, every change
+  // would cause another command and another INFO, without a pause.
+  GroupIdentity::Rejection& rejection = p.group.rejected[node.address];
+  const bool has_our_id = p.group.id && group_id_of(node.info) == p.group.id;
+  rejection.has_group = has_our_id || p.has_other_group_id(node.info);
+  if (has_our_id) {
     rejection.count = std::min(rejection.count + 1, kMostRejections);
     if (rejection.count < kMostRejections) rejection.ask_at = step.now + kAskRejectedAfter;
   }
-  // Another group's replica that holds against our primary is named in each of its INFO replies. If it entered and left the
-  // list of members each time, every change would cause another command and another INFO, without a pause.
-  if (p.has_other_group_id(node.info)) p.group.rejected.try_emplace(node.address);
   return false;
 }
 

@@ -453,12 +453,30 @@ TEST_F(VoterListTest, KeepersChangeOneAtATime) {
   begin({kSelf, kA});
   ack(kA, 100);
   list_->saved(0, id('d'));
-  list_->forget_keeper(kKeepers[2]);
+  list_->forget_keeper(kKeepers[2], now_);
   look();
   EXPECT_EQ(list_->published().keepers, (std::vector{id('a'), id('b')}));
   save();
   EXPECT_EQ(list_->published().keepers, (std::vector{id('a'), id('b'), id('d')}));
   EXPECT_EQ(list_->record().keepers, (std::vector{id('a'), id('b')}));
+}
+
+TEST_F(VoterListTest, AKeeperThatHasReturnedLeavesAgainOnlyOnceItIsSilent) {
+  begin({kSelf, kA});
+  ack(kA, 100);
+  const auto stays_when_forgotten_at = [&](Instant time) {
+    list_->forget_keeper(kKeepers[2], time);
+    look();
+    return list_->published().has_keeper(kKeepers[2]);
+  };
+  list_->keeper_heard(kKeepers[2], now_);
+  ASSERT_FALSE(stays_when_forgotten_at(now_));
+  save();
+  save(3);
+  save(3);
+  ASSERT_EQ(list_->record().keepers, kKeepers);
+  EXPECT_TRUE(stays_when_forgotten_at(now_));
+  EXPECT_FALSE(stays_when_forgotten_at(now_ + VoterList::kKeeperSilence));
 }
 
 TEST_F(VoterListTest, AnOfferExpiresWhenAnotherKeeperJoins) {

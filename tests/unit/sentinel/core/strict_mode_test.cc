@@ -1,5 +1,9 @@
 // Groups in strict mode: the record, elections with records, fencing and promotion, and how the mode begins and ends.
+#include "sentinel/core/failover/failover_writer.h"
+#include "sentinel/core/failover/group_orders.h"
 #include "sentinel/core/rules/keeper_id.h"
+#include "tests/unit/sentinel/core/identity_lines.h"
+#include "tests/unit/sentinel/core/part.h"
 #include "tests/unit/sentinel/core/strict_harness.h"
 
 namespace holdfast::sentinel::test {
@@ -561,6 +565,48 @@ TEST(StrictOrder, OldDataIsPromotedOnlyWithAcceptLoss) {
   harness.perform(std::move(outcome.actions));
   ASSERT_TRUE(harness.run_until([&] { return harness.current() == kReplica2; }, 2s));
   EXPECT_EQ(harness.nodes[kReplica2].record->voters, std::vector<RunId>{id('3')});
+}
+
+// A sentinel that may be missing voters asks each listed node again after every INFO, and every order causes an INFO.
+TEST(StrictHearsay, AListedNodeThatHasNotJoinedYetCausesNoEndlessOrders) {
+  constexpr size_t kFlood = 100;
+  StrictHarness group;
+  const Identity identity{
+      .run = id('1'), .group = id('9'), .name = "mymaster", .history = {{{id('1'), 0, 0}}, 100, 100}};
+  group.nodes[kPrimary].identity = identity_lines("primary", identity);
+  FakeServer& primary = group.server(kPrimary);
+  primary.history = id('1').str();
+  group.tell();
+  group.begin();
+  primary.strict_orders = [&, obey = primary.strict_orders](const Request& request) {
+    primary.silent = primary.count(Request::Kind::name_group) >= kFlood;
+    return obey(request);
+  };
+  for (const Endpoint& peer : {kPeer1, kPeer2}) group.kill(peer);
+  group.server({"10.0.0.4", 6379}).is_primary = true;
+  group.nodes[kPrimary].identity += "group_members:10.0.0.1:6379,10.0.0.4:6379\r\n";
+  group.tell();
+  group.run_for(std::chrono::seconds(15));
+  EXPECT_GT(primary.count(Request::Kind::name_group), 0u);
+  EXPECT_LT(primary.count(Request::Kind::name_group), kFlood / 4);
+}
+
+using StrictGroupOrders = Part;
+
+// A node that gets no list of members takes itself for a follower, and withholds its vote.
+TEST_F(StrictGroupOrders, AVoterThatDnsOmitsRemainsAMemberUntilAllNodesAreFound) {
+  p.joined = JoinedGroup{.size = 3, .min_voters = 3};
+  FailoverWriter::strict(p).record = kRecord;
+  Node& omitted = *(p.replicas[kReplica1] = new_node(kReplica1, now));
+  omitted.affiliation.set_listed(false);
+  const auto gets_members = [&](const RunId& voter_id) {
+    omitted.info.strict.emplace().copy = voter_id;
+    return !GroupOrders::terms_for(Step(shared, now), p, omitted).members.empty();
+  };
+  EXPECT_TRUE(gets_members(kVoters[1]));
+  EXPECT_FALSE(gets_members(id('9')));
+  p.joined->has_all_nodes = true;
+  EXPECT_FALSE(gets_members(kVoters[1]));
 }
 
 }  // namespace
