@@ -51,5 +51,21 @@ TEST_F(ElectionsTest, WhoKnowsNoReplicaToPromoteComesAfterTheOthers) {
   EXPECT_EQ(p.failover->state, FailoverState::wait_start);
 }
 
+// It may have learned of the failed primary from a peer, and would promote a rebuilt node instead of the survivor.
+TEST_F(ElectionsTest, ANewSentinelOfAJoinedGroupFirstSearchesForTheNodes) {
+  p.joined = JoinedGroup{.size = 3, .min_voters = 3};
+  p.node->s_down = p.o_down = true;
+  const auto stands = [&] {
+    for (int second = 0; second < 2; ++second) {
+      Step step(shared, now += 1s);
+      consider_election(step, p);
+    }
+    return p.failover->state == FailoverState::wait_start;
+  };
+  EXPECT_FALSE(stands());
+  p.joined->had_all_nodes = true;
+  EXPECT_TRUE(stands());
+}
+
 }  // namespace
 }  // namespace holdfast::sentinel::test

@@ -3,6 +3,7 @@
 
 #include "common/quorum/identity.h"
 #include "tests/unit/sentinel/core/harness.h"
+#include "tests/unit/sentinel/core/identity_lines.h"
 
 namespace holdfast::sentinel::test {
 namespace {
@@ -197,6 +198,31 @@ TEST_F(NewSentinel, PromotesTheSurvivorInsteadOfTheRebuiltNodeThatThePrimaryFoll
   server(kPrimary).replicas = {kReplica1};
   EXPECT_TRUE(run_until([&] { return noticed("+selected-slave"); }, 30s));
   EXPECT_TRUE(noticed("+selected-slave slave 10.0.0.3"));
+}
+
+// A replica that reports a lost link has usually had the primary's data. This one has just been given the primary by another
+// sentinel, and had been linked to another rebuilt node.
+TEST(RestartedSentinel, DoesNotPromoteARebuiltNodeBetweenItsConversionAndItsSync) {
+  for (const bool has_synced : {false, true}) {
+    Harness harness(usual_state());
+    script_usual(harness);
+    harness.server(kPrimary).refuses = harness.server(kReplica2).refuses = true;
+    const RunId branch = has_synced ? id('1') : id('7');
+    const Identity identity{.run = id('2'),
+                            .role = Identity::Role::replica,
+                            .group = id('9'),
+                            .name = "mymaster",
+                            .history = {{{branch, 0, 0}}, 100, 100},
+                            .named = id('1')};
+    FakeServer& replica = harness.server(kReplica1);
+    replica.link_up = false;
+    replica.link_down_seconds = 1;
+    replica.history = branch.str();
+    replica.more = identity_lines("replica", identity);
+    harness.start();
+    harness.run_for(10s);
+    EXPECT_EQ(harness.noticed("+selected-slave"), has_synced);
+  }
 }
 
 TEST_F(NewSentinel, DoesNotContactTheMembersOfAnotherName) {

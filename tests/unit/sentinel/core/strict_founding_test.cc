@@ -299,6 +299,27 @@ TEST(Rebuild, ReplacesTheKeepersOfAPublishedRecordThatThisSentinelCannotSave) {
   EXPECT_GT(group.nodes[kPrimary].record->generation, 0u);
 }
 
+// The other keepers had promised a later epoch, so they vote without a record, and can never put this one in force.
+TEST(Rebuild, IsRepeatedIfOnlyItsLeaderSavedTheRecord) {
+  GroupRecord rebuilt{5, 0, kVoters, {id('a'), keeper_id_for('b'), keeper_id_for('c')}, 5};
+  std::ranges::sort(rebuilt.keepers);
+  PersistentState state = StrictHarness::strict_state();
+  state.primaries[0].record = rebuilt;
+  state.primaries[0].leader_epoch = state.current_epoch = Epoch{5};
+  FoundingGroup group(state);
+  group.peers_lose_their_files();
+  for (auto& [address, keeper] : group.keepers) keeper.promised = 6;
+  for (auto& [address, node] : group.nodes) {
+    node.state = "fenced";
+    node.promised = node.generation = 5;
+    node.record.reset();
+  }
+  group.tell();
+  group.begin();
+  ASSERT_TRUE(group.run_until([&] { return group.primary_epoch() > 6; }, 30s));
+  EXPECT_EQ(group.nodes[kPrimary].record->generation, group.primary_epoch());
+}
+
 TEST(Rebuild, DoesNotReplaceKeepersThatAreMerelyUnreachable) {
   FoundingGroup group;
   group.begin();
