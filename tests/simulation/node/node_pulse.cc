@@ -1,5 +1,6 @@
 // The slow commands of a HoldfastNode, and its pulse thread.
 #include <algorithm>
+#include <utility>
 
 #include "tests/simulation/node/node_world.h"
 
@@ -21,8 +22,12 @@ sentinel::Reply HoldfastNode::pulse(const ClientLink& client, const Words& words
     world_.fail("s{} sends {} a pulse request that it does not understand", client.sentinel, name());
     return sentinel::Reply::error("ERR wrong number of arguments for 'slaveof' command");
   }
-  std::erase_if(running_->pulse_links, [&](const auto& link) { return link.first.sentinel == client.sentinel; });
-  running_->pulse_links.emplace_back(client, *request);
+  // When a world ends a stall early, a request that was waiting can run after one on a later link, and must not replace it.
+  auto& links = running_->pulse_links;
+  const auto order = [](const ClientLink& link) { return std::pair(link.incarnation, link.link); };
+  const auto is_same_sentinel = [&](const auto& link) { return link.first.sentinel == client.sentinel; };
+  std::erase_if(links, [&](const auto& link) { return is_same_sentinel(link) && order(link.first) <= order(client); });
+  if (std::ranges::none_of(links, is_same_sentinel)) links.emplace_back(client, *request);
   const bool busy = world_.now() < running_->busy_until;
   return sentinel::Reply::status(pulse_text({pulse_stamp(world_.now()), busy ? "KEYS" : "", "10.0.9.1:5000"}));
 }
