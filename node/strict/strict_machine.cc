@@ -431,8 +431,10 @@ void StrictMachine::voter_id_taken() {
   (void)state_file_.forget();
   traces_.erase();
   synced_from_.reset();
+  const uint64_t marked = kept().marked;
   promise_->lose_data(RunId::random(env_.random));
-  state_file_.replaced();
+  promise_->marked(marked);  // A recovery can still compare the data by its position.
+  leave_traces();
   env_.warning(
       "The primary knows this node's voter ID from another address or process, so this node has moved or is a copy. "
       "It keeps its data, and votes with the new ID {} once it has synced.",
@@ -902,7 +904,9 @@ std::string StrictMachine::info() const {
   // Sentinels take any field that begins with "strict_" to mean that the mode is on.
   std::string ended = ended_ ? fmt::format("final_strict_epoch:{}\r\n", *ended_) : "";
   if (!on()) return ended;
-  const bool votes = !env_.stream.is_replica() || (may_vote() && !behind_replica_);
+  // A recovery may need the data of a node that was following a replica when the group failed.
+  const bool is_chained = behind_replica_ && env_.links.link().state == LinkState::connected;
+  const bool votes = !env_.stream.is_replica() || (may_vote() && !is_chained);
   std::string text = fmt::format(
       "strict_state:{}\r\nstrict_missing:{}\r\nstrict_copy:{}\r\nstrict_votes:{}\r\nstrict_promised:{}\r\n"
       "strict_position:{}\r\n",

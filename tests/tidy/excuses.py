@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator
 
 # The number of names in all lists together. Lower it when you remove one. Instead of adding one, fix the product.
-MOST = 57
+MOST = 53
 
 
 def breaches(root: pathlib.Path, most: int = MOST) -> Iterator[str]:

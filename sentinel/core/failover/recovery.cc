@@ -11,26 +11,47 @@ namespace holdfast::sentinel {
 
 namespace {
 
+bool could_vote(const MonitoredPrimary& p, const Node& node, const GroupRecord& record) {
+  if (!can_be_fenced(node) || is_twin(p, node)) return false;
+  const StrictInfo& info = *node.info.strict;
+  return info.votes && info.generation <= record.generation && !record.has_voter(info.copy);
+}
+
 // A copy of a voter's directory makes the same offer, so it is refused while the original may be running somewhere.
 const Node* stand_in_for(const MonitoredPrimary& p, const GroupRecord& record, const RunId& voter) {
   if (p.strict->claims.is_claimed(voter, presence_in(p))) return nullptr;
   const Node* best = nullptr;
   for_each_member(p, [&](const Node& node) {
-    if (!can_be_fenced(node) || is_twin(p, node)) return;
-    const StrictInfo& info = *node.info.strict;
-    const bool may_vote = info.votes && info.generation <= record.generation;
-    if (!may_vote || record.has_voter(info.copy) || std::ranges::count(info.former_copies, voter) == 0) return;
-    if (best == nullptr || info.position > best->info.strict->position) best = &node;
+    if (!could_vote(p, node, record) || !std::ranges::contains(node.info.strict->former_copies, voter)) return;
+    if (best == nullptr || node.info.strict->position > best->info.strict->position) best = &node;
   });
   return best;
 }
 
-// A node that is not in the record may have a voter's repaired files, or those that an older version cannot vouch for.
+// A node may have changed its voter ID just before the crash. It stands in for no voter, but may have the newest data.
+void add_newer_node(const MonitoredPrimary& p, GroupRecord& record) {
+  const Node* newest = nullptr;
+  const auto rank = [&](const Node& node) {
+    return std::pair(node.info.strict->position, counts_as_voter(p, node, record));
+  };
+  for_each_member(p, [&](const Node& node) {
+    const bool is_candidate = node.affiliation.is_member() && could_vote(p, node, record);
+    if (!is_candidate && !(can_be_fenced(node) && counts_as_voter(p, node, record))) return;
+    if (newest == nullptr || rank(node) > rank(*newest)) newest = &node;
+  });
+  if (newest == nullptr || counts_as_voter(p, *newest, record)) return;
+  const RunId& id = newest->info.strict->copy;
+  record.voters.insert(std::ranges::lower_bound(record.voters, id), id);
+}
+
+// A node that is not in the record may have a voter's repaired files. One with former IDs has its own, and no position
+// only if it crashed in a full sync, which a stand-in may have done too.
 bool may_find_more_data(const MonitoredPrimary& p, const GroupRecord& record) {
-  bool may_find = !has_all_nodes(p) || 1 + p.replicas.size() < record.voters.size();
+  bool may_find = !has_all_nodes(p);
   for_each_member(p, [&](const Node& node) {
     if (!reports_voter_id(node) || !node.affiliation.is_member() || counts_as_voter(p, node, record)) return;
-    bool adds_nothing = node.info.keys == 0;
+    const StrictInfo& info = *node.info.strict;
+    bool adds_nothing = node.info.keys == 0 || (info.position.epoch == 0 && !info.former_copies.empty());
     for_each_member(p, [&](const Node& voter) {
       if (can_be_fenced(voter) && counts_as_voter(p, voter, record))
         adds_nothing |= has_writes_of(voter.info, node.info);
@@ -105,8 +126,11 @@ std::optional<Recovery> recovery_of(const MonitoredPrimary& p, const GroupRecord
   }
   std::ranges::sort(recovery.record.voters);
   recovery.has_majority = comparable >= needed;
+  if (recovery.has_majority) add_newer_node(p, recovery.record);
   if (!p.settings.auto_accept_loss) return recovery;
-  if (recovery.back == record.voters.size() || (recovery.has_majority && !may_find_more_data(p, recovery.record))) {
+  const bool has_enough =
+      recovery.has_majority && 1 + p.replicas.size() >= record.voters.size() && !may_find_more_data(p, recovery.record);
+  if (recovery.back == record.voters.size() || has_enough) {
     recovery.time = kLongAgo;
   } else if (recovery.has_majority && p.strict->majority_back_since && !has_loading_member(p)) {
     recovery.time = *p.strict->majority_back_since + p.settings.waits_for_data();

@@ -13,7 +13,7 @@
 namespace holdfast::sentinel {
 
 struct Recovery {
-  GroupRecord record;           // Its voters are the same as before, except for those that have a stand-in.
+  GroupRecord record;           // It has the stand-ins in their voters' places, and a node that is newer than all.
   size_t back = 0;              // This many of them can be reached.
   bool has_majority = false;    // Each acknowledged write once reached one of those.
   std::optional<Instant> time;  // It is empty if the recovery needs more nodes, or an operator.

@@ -68,7 +68,7 @@ StrictOutlook outlook_of(const MonitoredPrimary& p, Instant now) {
       return {
           by_itself,
           fmt::format(
-              "The group recovers by itself in {} s, without the data of a node whose files were changed or which runs an older version",
+              "The group recovers by itself in {} s, without the data of a node whose files were changed or which cannot vote",
               seconds)};
     }
     return {

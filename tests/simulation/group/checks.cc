@@ -38,16 +38,21 @@ void GroupWorld::acknowledged(HoldfastNode& node, const HoldfastNode::Write& wri
   ++outcome_.acknowledged;
   Group& group = groups_[node.group];
   if (group.strict) epoch_of_write_[write.entry.write] = write.entry.epoch;
+  if (is_founded_twice_) return;
   if (group.strict || terms_.loses_nothing) group.promised.insert(write.entry.write);
 }
 
-void GroupWorld::check_promised(const Group& group, size_t host, std::string_view when, uint64_t epoch) {
+int64_t GroupWorld::count_lost(const Group& group, size_t host, uint64_t epoch) const {
   const Writes kept = writes_at(host);
-  const auto lost = std::ranges::count_if(group.promised, [&](uint64_t write) {
+  return std::ranges::count_if(group.promised, [&](uint64_t write) {
     if (kept.contains(write) || (terms_.is_strict_storm && strict_.is_forfeited(write))) return false;
     const auto written = epoch_of_write_.find(write);
     return (written == epoch_of_write_.end() || written->second <= epoch);
   });
+}
+
+void GroupWorld::check_promised(const Group& group, size_t host, std::string_view when, uint64_t epoch) {
+  const int64_t lost = count_lost(group, host, epoch);
   if (lost > 0) fail("{} of {} promised writes are lost when n{} {}", lost, group.promised.size(), host, when);
 }
 
@@ -85,6 +90,11 @@ bool GroupWorld::commanded(HoldfastNode& node, size_t sentinel, const Words& com
   if (now() - since > Seconds(1)) hosts_[sentinel].commands = {now(), 0};
   if (++count > kMostPerSecond) fail("s{} floods the nodes with commands", sentinel);
   if (hosts_[sentinel].is_retired && hosts_[node.host].is_retired) return true;
+  if (terms_.unclaimed == node.host) {
+    terms_.unclaimed.reset();
+    node.group = hosts_[sentinel].sentinel_group;
+    note("s{} claims {}", sentinel, node.name());
+  }
   if (std::ranges::count(groups_[node.group].sentinels, sentinel) == 0 && sentinel_at(sentinel).up) {
     fail("s{} reconfigures {}, a node of another group", sentinel, node.name());
   }
@@ -107,6 +117,10 @@ void GroupWorld::saved(SentinelProcess& process, const sentinel::PersistentState
   host.saved_epoch = group->config_epoch.value;
   if (!group->record) return;
   host.record = group->record;
+  if (!is_founded_twice_ && founds_again(*group->record)) {
+    note("s{} founds the group again", process.host);
+    is_founded_twice_ = true;
+  }
   strict_.saved(process.core().run_id(), *group->record);
 }
 
@@ -211,6 +225,7 @@ void GroupWorld::settle(Group& group) {
   const Instant limit = std::max(now(), dns_down_until_) + shape_.dns_ttl + terms_.settles_within;
   for (int round = 1, settled_rounds = 0; settled_rounds < 5 && !failed(); ++round) {
     run_for(kPeriod);
+    if (is_founded_twice_) return;
     const std::string why = why_unsettled(group);
     settled_rounds = why.empty() ? settled_rounds + 1 : 0;
     if (!why.empty() && now() > limit) fail("{} does not recover: {}", group.name, why);

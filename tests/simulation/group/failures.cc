@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "tests/simulation/group/group_world.h"
-#include "tests/simulation/kit/excuses.h"
 
 namespace holdfast::simulation {
 
@@ -99,9 +98,7 @@ void GroupWorld::cut_power() {
 
 // All hosts but one are rebuilt from their templates. That one may be down too, and return after them.
 void GroupWorld::rebuild_hosts() {
-  // In a classic strict group, it would race with the founding of found_again_without_survivor().
-  const bool returns_late =
-      chance(0.5) && !(shape_.strict && !shape_.joined && excuse("classic_survivor_starts_first"));
+  const bool returns_late = chance(0.5);
   Hosts survivors = returns_late ? main_.nodes : replicas(), lost = all_hosts();
   std::erase_if(survivors, [this](size_t host) { return !sentinel_at(host).up; });
   const size_t survivor = any_of(survivors);
@@ -117,6 +114,7 @@ void GroupWorld::rebuild_hosts() {
   const Writes kept = writes_at(survivor);
   std::erase_if(main_.promised, [&](uint64_t write) { return !kept.contains(write); });
   terms_.may_need_accept_loss = true;
+  terms_.may_found_again = returns_late && !shape_.joined;
   run_for(between(100, 6000));
   for (const size_t host : shuffled(lost)) {
     start_host(host);
@@ -271,6 +269,50 @@ void GroupWorld::found_again_without_survivor() {
   }
   hosts_[survivor].has_sentinel_config = false;
   terms_.may_need_accept_loss = true;
+}
+
+// Under `sentinel monitor`, nothing tells rebuilt members from a new deployment until they hear from an old one. If they have
+// founded a group by then, the old members must still keep its predecessor's writes, whichever sentinels they meet.
+void GroupWorld::outlast_second_founding() {
+  outcome_.event_names.emplace_back("second_founding");
+  run_for(Seconds(70));  // longer than a hold
+  const auto lost_at = [this](size_t host) { return count_lost(main_, host, UINT64_MAX); };
+  check_promised(main_, std::ranges::min(main_.nodes, {}, lost_at), "has the most of a group that was founded again");
+}
+
+// A replica has to change its voter ID, and the power fails before a record names the new one. Its disk may be the newest.
+// The sentinels and the replica itself may survive.
+void GroupWorld::cut_power_after_new_id() {
+  terms_.clients_idle = false;
+  terms_.clients_hurry = terms_.is_strict_storm = true;
+  const Hosts order = shuffled(replicas());
+  HoldfastNode& changed = node(order.front());
+  const bool is_twin = chance(0.5);
+  if (!is_twin) {  // The other replica restarts, and then has no backlog for a partial resync.
+    HoldfastNode& source = node(order.back());
+    note("{} follows {}", changed.name(), source.name());
+    changed.obey({"SLAVEOF", source.address.host, "6379", std::to_string(changed.position().epoch)});
+    changed.stalled_until = now() + Millis(100);
+    write_burst();
+    restart(source.host, Crash::killed, Millis(1));
+    const RunId former = changed.copy();
+    for (int left = 300; left > 0 && changed.copy() == former; --left) run_for(Millis(10));
+  }
+  for (const size_t host : main_.nodes) {
+    if (chance(host == changed.host ? 0.3 : 0.8)) node(host).disk().busy_until = now() + Seconds(1);
+  }
+  if (is_twin) {
+    write_burst();
+    changed.commits().voter_id_taken();
+    changed.kill_primary_link();
+  }
+  run_for(between(0, chance(0.5) ? 30 : 700));
+  for (const size_t host : main_.nodes) {
+    if (host != changed.host || chance(0.7)) restart(host, Crash::power, between(10, 3000));
+  }
+  if (!wait_for_write(std::max(now(), dns_down_until_) - now() + Seconds(15)) && !needs_operator())
+    fail("no write is acknowledged although all nodes are back");
+  settle_after_storm();
 }
 
 }  // namespace holdfast::simulation

@@ -34,7 +34,7 @@ std::vector<GroupWorld::Event> GroupWorld::possible_events() const {
     return {
         {"strict_storm_alone", &GroupWorld::run_strict_storm, true, 4},
         {"strict_storm_and_sentinels", &GroupWorld::run_strict_storm, true, 2, &GroupWorld::disturb_sentinels},
-        {"strict_storm_and_wipes", &GroupWorld::run_strict_storm, true, 1, &GroupWorld::wipe_voter},
+        {"strict_storm_and_wipes", &GroupWorld::run_strict_storm, true, 1, &GroupWorld::wipe_any_voter},
         {"strict_storm_and_strangers", &GroupWorld::run_strict_storm, true, 1, &GroupWorld::lend_any_address},
         {"strict_storm_and_mode", &GroupWorld::switch_mode_after_storm, true},
     };
@@ -56,6 +56,8 @@ std::vector<GroupWorld::Event> GroupWorld::possible_events() const {
       {"crash_cache", &GroupWorld::crash_cache_beside_stale_replicas, classic && !persists && !shape_.fast_down},
       {"resume_behind_replicas", &GroupWorld::resume_behind_replicas, classic && persists},
       {"found_again", &GroupWorld::found_again_without_survivor, shape_.strict && !joined && persists},
+      {"new_id_and_power_cut", &GroupWorld::cut_power_after_new_id,
+       shape_.strict && shape_.persistence == Persistence::aof && shape_.keeps_configs},
       {"sit_out_slow_command", &GroupWorld::sit_out_slow_command, true},
       {"lose_busy_primary", &GroupWorld::lose_busy_primary, true},
       {"plain_storm", &GroupWorld::run_plain_storm, !shape_.strict, 3},
@@ -104,7 +106,7 @@ GroupWorld::Outcome GroupWorld::run() {
     found_group();
     // After a failover, the config templates name another node than the primary.
     if (!failed() && !shape_.joined && chance(0.4)) run_event({"fail_over", &GroupWorld::fail_over, true});
-    for (int left = !shape_.stormy && chance(0.3) ? 2 : 1; left > 0 && !failed(); --left) {
+    for (int left = !shape_.stormy && chance(0.3) ? 2 : 1; left > 0 && !failed() && !is_founded_twice_; --left) {
       run_event(events[random().below(events.size())]);
     }
   }
@@ -154,6 +156,7 @@ void GroupWorld::run_event(const Event& event) {
   network().heal();
   for (const size_t host : all_hosts()) start_host(host);
   settle(main_);
+  if (is_founded_twice_) outlast_second_founding();
 }
 
 // Clients find the primary through any sentinel. Strict mode must also protect those that write to other nodes.

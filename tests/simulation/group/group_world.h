@@ -193,6 +193,7 @@ class GroupWorld final : public NodeWorld {
   void stop_host(size_t host, Crash how = Crash::killed);
   void rebuild(size_t host);
   void set_address(size_t host, const std::string& address);
+  void refresh_dns(Group& group);
   void wait_for_dns();  // until every sentinel has a current answer
   size_t start_stranger(const std::string& address, const std::string& name, const Stranger& how);
   SentinelProcess& sentinel_at(size_t host) const { return *sentinels_[host]; }
@@ -213,12 +214,15 @@ class GroupWorld final : public NodeWorld {
   void crash_cache_beside_stale_replicas();
   void resume_behind_replicas();
   void found_again_without_survivor();
+  void outlast_second_founding();
+  void cut_power_after_new_id();
 
   // storms.cc
   void run_plain_storm();
   void run_strict_storm();
   void begin_storm();
   void end_storm();
+  void settle_after_storm();
   void one_fault();
   void restart(size_t host, Crash how, Nanos down_for);
   void restart_sentinel(SentinelProcess& process, Nanos down_for);
@@ -243,7 +247,8 @@ class GroupWorld final : public NodeWorld {
   void lose_sentinel_files(size_t host);
   void return_sentinel_files(size_t host);
   void monitor_again(size_t host, size_t primary);
-  void wipe_voter();
+  void wipe_any_voter();
+  void wipe_voter(size_t host);
   void lend_any_address();
   void lend_address(size_t host);
   void return_address(size_t host);
@@ -252,7 +257,6 @@ class GroupWorld final : public NodeWorld {
   bool is_forgotten(size_t host) const;
   void introduce_forgotten_nodes();
   bool is_lost_voter(const RunId& id) const;
-  bool misses_a_stand_in() const;
   bool needs_operator();
   void accept_loss();
 
@@ -323,7 +327,8 @@ class GroupWorld final : public NodeWorld {
   // checks.cc
   Writes writes_at(size_t host) const;  // in memory, or on the disk of a node that is down
   Writes common_writes(const Hosts& hosts) const;
-  // Ignores the writes that were acknowledged in a strict-mode epoch after `epoch`.
+  // These ignore the writes that were acknowledged in a strict-mode epoch after `epoch`.
+  int64_t count_lost(const Group& group, size_t host, uint64_t epoch) const;
   void check_promised(const Group& group, size_t host, std::string_view when, uint64_t epoch = UINT64_MAX);
   void check_majority(const SentinelProcess& leader, uint64_t epoch);
   void check_only_primary(size_t host, uint64_t epoch);
@@ -338,6 +343,7 @@ class GroupWorld final : public NodeWorld {
   bool owns_voter_id(const HoldfastNode& claimant);
   void check_voter(HoldfastNode& node);
   void check_positions();
+  bool founds_again(const GroupRecord& record) const;
   void begins_epoch(HoldfastNode& primary, const DataPosition& position, const node::PromoteOrder& order);
 
   const Options options_;
@@ -358,8 +364,12 @@ class GroupWorld final : public NodeWorld {
     Seconds settles_within{50};         // less than a hold, so that no expired wait can repair a wrong decision
     bool is_strict_storm = false, switches_mode = false;
     Action operation = nullptr;
+    bool may_found_again = false;  // see outlast_second_founding()
+    // This node belongs to the group whose sentinel gives it the first command.
+    std::optional<size_t> unclaimed{};
   };
   Terms terms_;
+  bool is_founded_twice_ = false;  // The members form two groups with the same epochs, and the history must end.
 
   // The present or the last storm.
   struct Storm {
@@ -375,7 +385,9 @@ class GroupWorld final : public NodeWorld {
   };
   Storm storm_;
 
-  Invariants strict_{shape_.down_after, shape_.newest_data_timeout, [this](const std::string& text) { fail(text); }};
+  Invariants strict_{shape_.down_after, shape_.newest_data_timeout, [this](const std::string& text) {
+                       if (!is_founded_twice_) fail(text);
+                     }};
   std::map<RunId, size_t> voter_owners_;
   Instant acknowledged_at_;  // the last write of the main group
 

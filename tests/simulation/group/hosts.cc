@@ -210,17 +210,19 @@ void GroupWorld::set_address(size_t host, const std::string& address) {
 
 void GroupWorld::wait_for_dns() { run_for(std::max(now(), dns_down_until_) - now() + shape_.dns_ttl + kUntilPolled); }
 
+void GroupWorld::refresh_dns(Group& group) {
+  group.dns_expires = now() + shape_.dns_ttl;
+  group.dns_answer.clear();
+  for (const size_t host : group.nodes) {
+    const bool is_listed = shape_.keeps_addresses || node(host).up || sentinel_at(host).up;
+    if (is_listed) group.dns_answer.push_back(node(host).address.host);
+  }
+}
+
 void GroupWorld::look_up(SentinelProcess& process, const std::string& name) {
   Group& group =
       *std::ranges::find_if(groups_, [&](const Group& each) { return name.ends_with(dns_name_of(each.index)); });
-  if (now() >= group.dns_expires) {
-    group.dns_expires = now() + shape_.dns_ttl;
-    group.dns_answer.clear();
-    for (const size_t host : group.nodes) {
-      const bool is_listed = shape_.keeps_addresses || node(host).up || sentinel_at(host).up;
-      if (is_listed) group.dns_answer.push_back(node(host).address.host);
-    }
-  }
+  if (now() >= group.dns_expires) refresh_dns(group);
   const auto addresses = now() < dns_down_until_ ? std::vector<std::string>() : group.dns_answer;
   process.after(events(), between(1, 20), [this, &process, name, addresses] {
     process.perform(process.core().resolved(name, addresses, now()));

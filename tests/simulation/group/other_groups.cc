@@ -139,16 +139,11 @@ GroupWorld::Group& GroupWorld::start_drill() {
 }
 
 // One host of a drill first starts at a dead member's address. Without group-members, its node has that member's files,
-// options and address, so it is that member, and the drill must leave it alone although it runs beside one of its sentinels.
+// options and address. If the group's DNS name still lists that address, it therefore is that member, and the drill must leave
+// it alone although it runs beside one of its sentinels. Otherwise either group may claim it, but only one.
 void GroupWorld::start_drill_beside_member() {
   Group& drill = copy_volumes();
   const size_t member = chance(0.5) ? primary_ : any_of(replicas()), taker = any_of(drill.nodes);
-  // The group can claim the node only at an address that its DNS name still lists.
-  if (!shape_.nodes_list_members && excuse("dns_still_lists_a_bare_node")) {
-    main_.dns_answer.clear();
-    for (const size_t host : main_.nodes) main_.dns_answer.push_back(node(host).address.host);
-    main_.dns_expires = now() + Seconds(5);
-  }
   node(member).save();
   kill(member);
   sentinel_at(member).crash();
@@ -158,6 +153,14 @@ void GroupWorld::start_drill_beside_member() {
   HoldfastNode& occupant = node(shape_.nodes_list_members ? taker : member);
   remove_server(occupant);
   add_server(occupant);
+  const HoldfastNode::Disk own_disk = node(member).disk();
+  if (!shape_.nodes_list_members && !shape_.keeps_addresses) {
+    refresh_dns(main_);
+    const bool is_listed = chance(0.5);
+    if (is_listed) main_.dns_answer.push_back(occupant.address.host);
+    main_.dns_expires = now() + (is_listed ? between(5000, 15000) : between(0, 15000));
+    if (!is_listed) terms_.unclaimed = member;
+  }
   for (const size_t host : shuffled(drill.nodes)) {
     (host == taker ? occupant : node(host)).start();
     start_sentinel(host, drill);
@@ -165,6 +168,14 @@ void GroupWorld::start_drill_beside_member() {
   }
   run_for(2 * kUntilPolled);
   retire(drill);
+  terms_.unclaimed.reset();
+  if (node(member).is_stranger()) {  // It has turned out to be the copy, so the member still has its own volume.
+    outcome_.event_names.emplace_back("claim_by_drill");
+    kill(member);
+    node(member).group = main_.index;
+    node(member).disk() = own_disk;
+    node(member).memory().erase();
+  }
   set_address(taker, "");
   set_address(member, std::string(node(member).address.host));
 }

@@ -31,7 +31,9 @@ void GroupWorld::disturb_sentinels() {
       for (const size_t host : chosen) return_sentinel_files(host);
       return;
     case 4:
-      return wipe_voter();
+      wipe_voter(chance(0.5) ? main_.nodes.front() : any_of(main_.nodes));  // The templates name the first node.
+      for (const size_t host : chance(0.5) ? chosen : Hosts()) lose_sentinel_files(host);
+      return;
     default:
       for (const size_t host : chosen) lose_sentinel_files(host);
       if (chance(0.5)) run_for(Seconds(6));  // time for a rebuild
@@ -85,14 +87,13 @@ void GroupWorld::monitor_again(size_t host, size_t primary) {
 
 // --- Nodes.
 
-void GroupWorld::wipe_voter() {
-  const size_t host = any_of(main_.nodes);
+void GroupWorld::wipe_any_voter() { wipe_voter(any_of(main_.nodes)); }
+
+void GroupWorld::wipe_voter(size_t host) {
   if (!node(host).up || (!can_spare(host) && excuse("needed_voter_keeps_its_volume"))) return;
-  // If the sentinels and the node that their template names are both new, nothing shows that there ever was a group.
-  const bool could_found_again = !shape_.joined && storm_.has_lost_keepers && host == main_.nodes.front();
-  if (could_found_again && excuse("classic_template_keeps_its_node")) return;
   restart(host, Crash::killed, between(10, 3000));
   storm_.has_lost_voter = true;
+  terms_.may_found_again |= !shape_.joined && terms_.operation == &GroupWorld::disturb_sentinels;
   node(host).wipe();
 }
 
@@ -190,14 +191,6 @@ void GroupWorld::introduce_forgotten_nodes() {
 bool GroupWorld::is_lost_voter(const RunId& id) const {
   return std::ranges::none_of(
       main_.nodes, [&](size_t host) { return !node(host).up || (node(host).copy() == id && !is_forgotten(host)); });
-}
-
-// Returns whether a voter has crashed after it gave up the ID that the record names, so that no node stands in for that ID.
-bool GroupWorld::misses_a_stand_in() const {
-  const auto was_given_up = [this](const RunId& id) { return is_lost_voter(id) && !storm_.crashed_ids.contains(id); };
-  return !storm_.crashed_ids.empty() && std::ranges::any_of(main_.sentinels, [&](size_t host) {
-    return hosts_[host].record && std::ranges::any_of(hosts_[host].record->voters, was_given_up);
-  });
 }
 
 // Returns whether the storm has caused one of the two situations in which the manual prescribes ACCEPT-LOSS.

@@ -47,7 +47,8 @@ void GroupWorld::run_strict_storm() {
     run_for(2 * shape_.down_after);
   }
   const bool hasty = shape_.hasty;
-  for (const Instant end = now() + (hasty ? between(3000, 10000) : between(5000, 20000)); now() < end && !failed();) {
+  for (const Instant end = now() + (hasty ? between(3000, 10000) : between(5000, 20000));
+       now() < end && !failed() && !is_founded_twice_;) {
     terms_.operation != nullptr&& chance(0.35) ? (this->*terms_.operation)() : one_strict_fault();
     if (chance(0.2)) one_strict_fault();
     run_for(hasty ? between(5, chance(0.8) ? 300 : 1500) : between(50, chance(0.5) ? 1000 : 4000));
@@ -56,12 +57,14 @@ void GroupWorld::run_strict_storm() {
   end_storm();
   terms_.clients_hurry = false;
   const bool serves = wait_for_write(std::max(now(), dns_down_until_) - now() + kUntilService);
-  if (!serves && !needs_operator()) {
-    const bool may_wait = misses_a_stand_in() && excuse("recovery_waits_for_a_former_id");
-    if (!may_wait || !wait_for_write(shape_.newest_data_timeout)) fail("no write is acknowledged after the storm");
-  }
+  if (!serves && !is_founded_twice_ && !needs_operator()) fail("no write is acknowledged after the storm");
+  settle_after_storm();
+}
+
+// settle() checks that any write that is gone was forfeited, so later events need not know of it.
+void GroupWorld::settle_after_storm() {
   settle(main_);
-  if (failed()) return;
+  if (failed() || is_founded_twice_) return;
   const Writes kept = writes_at(primary_);
   std::erase_if(main_.promised, [&](uint64_t write) { return !kept.contains(write); });
 }

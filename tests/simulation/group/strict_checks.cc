@@ -26,7 +26,19 @@ void GroupWorld::check_voter(HoldfastNode& node) {
   if (published != voters->published().version) strict_.publishes(node);
 }
 
+// Returns whether this is the first record of members that have lost everything, where the event allows that.
+bool GroupWorld::founds_again(const GroupRecord& record) const {
+  const auto is_blank = [this](const RunId& voter) {
+    return std::ranges::any_of(main_.nodes, [&](size_t host) {
+      const HoldfastNode& each = node(host);
+      return each.is_strict_member() && each.copy() == voter && each.entries().empty();
+    });
+  };
+  return terms_.may_found_again && std::ranges::all_of(record.voters, is_blank);
+}
+
 void GroupWorld::check_positions() {
+  if (is_founded_twice_) return;
   std::map<DataPosition, size_t> seen;
   for (const size_t host : main_.nodes) {
     if (!node(host).is_strict_member() || node(host).position().epoch == 0) continue;

@@ -155,6 +155,7 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   // Runs `action` in a turn of the event loop, unless the process has crashed by then.
   void in_turn_after(Nanos delay, std::function<void()> action);
   void disconnect_replicas(std::string_view reason) override;
+  bool kill_primary_link() override { return running_->link.kill(); }
   void tell_sentinels(const std::string& message) override;
   void report(const Notice& notice) override;
 
@@ -237,7 +238,6 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   Link link() const override;
   void start_link(const Endpoint& primary) override { running_->link.follow(primary); }
   void stop_link() override;
-  bool kill_primary_link() override { return running_->link.kill(); }
   bool abandon_load() override { return running_->link.abandon_load(); }
   void retry_load_soon() override { running_->link.retry_load_soon(); }
   std::vector<node::ReplicaRow> replicas() const override { return running_->replicas.rows(); }

@@ -268,13 +268,22 @@ bool Invariants::has_majority(const GroupRecord& record) const {
   return static_cast<size_t>(saved) >= majority_of(record.keepers.size());
 }
 
-// Returns whether the record's epoch has fenced a stand-in for a voter of `former`, and each of its own voters is from there.
+// Returns whether the record's epoch has fenced a stand-in for a voter of `former`, and each of its own voters is from there,
+// or has newer data than all that are.
 bool Invariants::is_recovery_of(const GroupRecord& record, const GroupRecord& former) {
   const auto was_voter = [&](const RunId& id) { return former.has_voter(id); };
   const auto stands_in = [&](const RunId& id) { return std::ranges::any_of(copies_[id].former_ids, was_voter); };
   const auto is_from_there = [&](const RunId& id) { return was_voter(id) || stands_in(id); };
-  return std::ranges::all_of(record.voters, is_from_there) && std::ranges::any_of(copies_, [&](const auto& entry) {
-           return entry.second.fenced.contains(record.epoch) && stands_in(entry.first);
+  bool has_stand_in = false;
+  DataPosition newest;
+  for (const auto& [id, copy] : copies_) {
+    if (!copy.fenced.contains(record.epoch) || !is_from_there(id)) continue;
+    has_stand_in |= stands_in(id);
+    newest = std::max(newest, copy.fenced.at(record.epoch));
+  }
+  return has_stand_in && std::ranges::all_of(record.voters, [&](const RunId& id) {
+           const auto& fenced = copies_[id].fenced;
+           return is_from_there(id) || (fenced.contains(record.epoch) && fenced.at(record.epoch) > newest);
          });
 }
 

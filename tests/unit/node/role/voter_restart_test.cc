@@ -126,6 +126,22 @@ TEST_F(VoterRestart, AStandInRemainsOneAcrossAnyRestart) {
   EXPECT_THAT(strict().info(), HasSubstr(standing_in() + ","));
 }
 
+TEST_F(VoterRestart, ANodeThatMustChangeItsIdKeepsItsPosition) {
+  strict().voter_id_taken();
+  EXPECT_EQ(strict().position(), (DataPosition{3, 100}));
+  reboot(80);
+  EXPECT_EQ(strict().position(), (DataPosition{3, 80}));
+  EXPECT_THAT(strict().info(), Not(HasSubstr(voter_.str()))) << "it may be a copy of that voter";
+}
+
+TEST_F(VoterRestart, AReplicaOfAReplicaOffersItsVoteOnceItsLinkIsDown) {
+  strict().primary_answered({.kind = Upstream::Kind::replica, .epoch = 3});
+  env_.primary_link.state = LinkState::connected;
+  EXPECT_THAT(strict().info(), HasSubstr("strict_votes:0"));
+  env_.primary_link.state = LinkState::handshake;
+  EXPECT_THAT(strict().info(), HasSubstr("strict_votes:1"));
+}
+
 TEST_F(VoterRestart, OtherFilesMakeANewVoter) {
   start(100, DataOrigin::planted);
   EXPECT_NE(strict().copy(), voter_);

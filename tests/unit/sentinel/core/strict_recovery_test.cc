@@ -91,15 +91,62 @@ TEST_F(StrictRecovery, ANodeThatHasLostItsFilesIsNotWaitedFor) {
   EXPECT_EQ(current(), kReplica2);
 }
 
+// Each order of another sentinel to a stand-in ends with CLIENT KILL.
+TEST_F(StrictRecovery, AClosedConnectionDoesNotPostponeIt) {
+  replicas_come_back();
+  for (int i = 0; i < 7; ++i) {
+    run_for(4s);
+    disconnect(kReplica1);
+  }
+  EXPECT_TRUE(run_until([&] { return has_elected(); }, 6s));
+}
+
+TEST_F(StrictRecovery, TheNewestIsAwaitedIfItIsCutOffAfterItsFence) {
+  replicas_come_back();
+  come_back(kPrimary, '4', {4, 800}, kVoters[0]);
+  // The first replica replies late, and by then the others are known to be a majority that needs no further node.
+  auto& orders_of_slow_node = server(kReplica1).strict_orders;
+  const auto obey = std::exchange(orders_of_slow_node, [](const Request& request) {
+    return request.kind == Request::Kind::fence ? std::optional(std::vector{Reply::error("TRYAGAIN")}) : std::nullopt;
+  });
+  ASSERT_TRUE(run_until([&] { return nodes[kReplica2].state == "fenced"; }, 2s));
+  // It returns without the writes that it had when it was fenced.
+  come_back(kReplica2, '7', {4, 850}, kVoters[2]);
+  disconnect(kReplica2);
+  orders_of_slow_node = obey;
+  run_for(500ms);
+  EXPECT_FALSE(has_elected());
+}
+
 TEST_F(StrictRecovery, ANodeWithOlderDataIsNotWaitedFor) {
   replicas_come_back();
-  come_back(kPrimary, '4', {4, 960}, id('9'));
-  run_for(10s);
-  EXPECT_FALSE(has_elected());
-  nodes[kPrimary].position = {4, 940};
-  tell();
+  come_back(kPrimary, '4', {4, 940}, id('9'));
   ASSERT_TRUE(run_until([&] { return has_elected(); }, 2s));
   EXPECT_EQ(current(), kReplica2);
+}
+
+// It has changed its voter ID, and crashed before a record named the new one.
+TEST_F(StrictRecovery, ANodeOutsideTheRecordIsPromotedIfItHasTheNewestData) {
+  replicas_come_back();
+  come_back(kPrimary, '4', {4, 960}, id('9'));
+  ASSERT_TRUE(run_until([&] { return has_elected(); }, 2s));
+  EXPECT_EQ(current(), kPrimary);
+  EXPECT_EQ(nodes[kPrimary].record->voters, std::vector{id('4')});
+}
+
+TEST_F(StrictRecovery, ANodeOutsideTheRecordIsNotWaitedForIfItCrashedInAFullSync) {
+  replicas_come_back();
+  come_back(kPrimary, '4', {0, 960}, id('9'));
+  ASSERT_TRUE(run_until([&] { return has_elected(); }, 2s));
+  EXPECT_EQ(current(), kReplica2);
+}
+
+TEST_F(StrictRecovery, ANodeOutsideTheRecordDoesNotMakeAMajority) {
+  come_back(kReplica1, '5', {4, 900}, kVoters[1]);
+  come_back(kReplica2, '6', {4, 950}, id('8'));
+  come_back(kPrimary, '4', {4, 960}, id('9'));
+  run_for(60s);
+  EXPECT_FALSE(has_elected());
 }
 
 TEST(PossibleLoss, ALaterOneIncludesAnEarlierOneThatIsStillShown) {
