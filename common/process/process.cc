@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -96,18 +97,41 @@ void write_crash_report(int fd, int number, std::span<void* const> frames) {
   ::_exit(128 + number);  // The kernel ignores that signal in PID 1.
 }
 
+pid_t starter = 0;  // This is the process that has called daemonize(), for as long as it waits.
+
+[[noreturn]] void exit_when_listening(pid_t server, const sigset_t& signals) {
+  int status = 0;
+  for (int received = 0; ::sigwait(&signals, &received) == 0;) {
+    if (received == SIGUSR1) ::_exit(0);
+    if (::waitpid(server, &status, WNOHANG) != 0) break;
+  }
+  fmt::print(stderr, "The server did not start. See its logfile, or start it with --daemonize no to read why.\n");
+  ::_exit(WIFEXITED(status) && WEXITSTATUS(status) != 0 ? WEXITSTATUS(status) : 1);
+}
+
 }  // namespace
 
 Result<> daemonize() {
+  sigset_t signals, previous;
+  ::sigemptyset(&signals);
+  for (const int number : {SIGUSR1, SIGCHLD}) ::sigaddset(&signals, number);
+  ::pthread_sigmask(SIG_BLOCK, &signals, &previous);
+  starter = ::getpid();
   const pid_t child = ::fork();
   if (child < 0) return fail_errno(errno, "fork");
-  if (child > 0) ::_exit(0);
+  if (child > 0) exit_when_listening(child, signals);
+  ::pthread_sigmask(SIG_SETMASK, &previous, nullptr);
   ::setsid();
   const int null = ::open("/dev/null", O_RDWR);
   if (null < 0) return fail_errno(errno, "/dev/null");
   for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) ::dup2(null, fd);
   if (null > STDERR_FILENO) ::close(null);
   return {};
+}
+
+void report_listening() {
+  if (starter != 0 && ::getppid() == starter) ::kill(starter, SIGUSR1);
+  starter = 0;
 }
 
 Result<> write_pid_file(const std::string& path) {

@@ -13,8 +13,11 @@
 namespace holdfast::process {
 
 // `daemonize yes`: forks, leaves the terminal and redirects the standard streams to /dev/null. Call it before creating
-// any thread.
+// any thread. The original process exits with 0 once the server has called report_listening(), and fails if the server
+// ends before that.
 Result<> daemonize();
+// Call this when clients can connect. It does nothing in the foreground.
+void report_listening();
 
 // The `supervised` option: looks for the supervisor that is `wanted` ("no", "systemd", "upstart" or "auto"). As in
 // Redis, systemd is recognized by NOTIFY_SOCKET and upstart by UPSTART_JOB. Returns "systemd", "upstart" or "no". A

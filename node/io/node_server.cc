@@ -209,6 +209,7 @@ Result<> NodeServer::run() {
   wait_for_signals();
   start_publishing();
   log::warning("Server initialized");
+  process::report_listening();
   const Result<> ended = serve();
   if (has_pid_file_) process::remove_pid_file_at_exit(options_.pidfile);
   memory::begin_teardown();

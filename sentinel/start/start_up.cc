@@ -84,6 +84,7 @@ void announce_and_serve(const config::ServerOptions& options, const std::functio
   const bool by_default = options.pidfile.empty() && runs_in_background(options);
   const std::string pid_file = by_default ? std::string(kDefaultPidFile) : options.pidfile;
   if (!pid_file.empty()) (void)process::write_pid_file(pid_file);
+  process::report_listening();
   if (process::supervisor() == "systemd") process::notify_systemd("STATUS=Ready to accept connections\nREADY=1\n");
   serve();
   if (!pid_file.empty()) process::remove_pid_file_at_exit(pid_file);

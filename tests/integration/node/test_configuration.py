@@ -3,6 +3,7 @@
 import contextlib
 import os
 import re
+import signal
 import socket
 import stat
 import subprocess
@@ -11,7 +12,7 @@ import pytest
 import redis
 
 from differential import Bare
-from harness import free_port, poll, redis_cli
+from harness import Workspace, free_port, poll, redis_cli
 
 SECRET = "teapot"
 
@@ -507,3 +508,23 @@ def test_without_its_supervisor_a_server_goes_to_the_background(space):
     poll(lambda: subprocess.run(ask + ["ping"], capture_output=True, text=True, check=False).stdout == "PONG\n", 20, "an answer")
     subprocess.run(ask + ["shutdown", "nosave"], check=False, capture_output=True)
     poll(lambda: not (space.folder / "pid").exists(), 20, "its end")
+
+
+@pytest.mark.ours
+@pytest.mark.parametrize("role", ["node", "sentinel", "proxy"])
+def test_a_start_in_the_background_succeeds_only_once_the_server_listens(space: Workspace, role: str) -> None:
+    port, conf, pid_file = free_port(), space.folder / "daemon.conf", space.folder / "pid"
+    proxy = f"proxy-group g\nproxy-sentinel 127.0.0.1 {free_port()}\n" if role == "proxy" else ""
+    conf.write_text(f"bind 127.0.0.1\nport {port}\ndir {space.folder}\ndaemonize yes\npidfile {pid_file}\n{proxy}")
+    command = [space.binary("node" if role == "node" else "sentinel"), conf, *(["--proxy"] if proxy else [])]
+    with socket.create_server(("127.0.0.1", port)):
+        refused = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
+    assert refused.returncode != 0 and "The server did not start" in refused.stderr
+
+    subprocess.run(command, check=True, timeout=60)
+    pid = int(pid_file.read_text())
+    try:
+        socket.create_connection(("127.0.0.1", port)).close()
+    finally:
+        os.kill(pid, signal.SIGTERM)
+    poll(lambda: not pid_file.exists(), 20, "its end")
