@@ -17,7 +17,7 @@ step(slow-cases 40 WAITS NEEDS build-dev build-previous RUN [=[
 step(guarantees 20 NEEDS processes timing slow-cases RUN [=[
   [[ -n ${QUICK_TESTS_PASSED:-} ]] || STEP=integration tests/run integration
   "$PYTHON" tests/integration/support/guarantees.py "$LOGS"/{integration,processes,timing,slow-cases}.xml]=])
-step(io-threads 20 NEEDS build-dev RUN [=[
+step(io-threads 20 WAITS NEEDS build-dev RUN [=[
   HOLDFAST_IO_THREADS=3 pytest_by_file dev \
     tests/integration/*/test_{connections,during_a_load,last_writes,memory_limits,proxy_links,strict_replies,tls}.py]=])
 step(promtool 10 NEEDS build-dev RUN [=[
@@ -26,14 +26,13 @@ step(package 20 WAITS NEEDS build-dev RUN "pytest dev --no-skips tests/integrati
 
 # Like the release build, this one compiles each directory by itself. It finds a missing #include that merged directories hide.
 step(build-asan 60 COMPUTES RUN "build asan servers test_fuzz_replay")
-step(asan 20 NEEDS build-asan RUN [=[
+step(asan 20 WAITS NEEDS build-asan RUN [=[
   ctest --test-dir build/asan -R test_fuzz_replay --no-tests=error --output-on-failure
   HOLDFAST_SLOW=4 pytest asan -n 2 tests/integration/*/test_{bad_input,failover_time}.py]=])
 
 step(simulators 40 COMPUTES NEEDS build-dev RUN "HOLDFAST_SIM_SEEDS=500 gtest dev simulator")
 
 step(lint 40 COMPUTES RUN [=["$PYTHON" tests/tidy/lint.py]=])
-step(merged-names 30 COMPUTES RUN [=["$PYTHON" tests/tidy/check.py merged]=])
 step(format-and-types 20 COMPUTES RUN [=["$PYTHON" tests/tidy/check.py sizes format types]=])
 # This checks every file that has a shell's #! line or a directive that names its shell.
 step(shellcheck 20 COMPUTES RUN [=[

@@ -44,6 +44,12 @@ def changed_lines(root: pathlib.Path, base: str) -> dict[str, list[int]]:
     return changed | whole_files(root, "--others", "--exclude-standard")
 
 
+def touched_files(root: pathlib.Path, base: str) -> list[str]:
+    """Returns every file that differs from `base` in any way. A file that has moved appears under both names."""
+    tracked = git(root, "diff", "--name-only", "--no-renames", "-z", base).split("\0")[:-1]
+    return [*tracked, *whole_files(root, "--others", "--exclude-standard")]
+
+
 def whole_files(root: pathlib.Path, *selection: str) -> dict[str, list[int]]:
     """Maps the files that `git ls-files` selects to all of their lines."""
     names = [name for name in git(root, "ls-files", "-z", *selection).split("\0") if (root / name).is_file()]

@@ -6,7 +6,6 @@
   homes       clocks, random numbers, files and threads only where they live
   private     no C++ file includes a library's `detail`, `impl`, `internal` or `bits` headers, or names its private namespaces
   headers     each header compiles alone: its .cc includes it first (the build proves the rest), or it is compiled here
-  merged      no file uses a name from another file's unnamed namespace when the dev build compiles them together
   docs        each path that README.md and docs/ name exists, and each heading that they link to
   skips       tests/yardstick/README.md shows the skips of the public suite that tests/yardstick/skips.txt lists
   words       no unfinished-work marks, no paths of somebody's machine
@@ -30,7 +29,6 @@ import tempfile
 
 import ceilings
 import excuses
-import merged_names
 import private_names
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -287,7 +285,7 @@ def check_types():
 RULES = {
     "arrows": check_arrows, "homes": check_homes, "docs": check_docs, "skips": check_skips, "words": check_words, "sizes": check_sizes,
     "format": check_format, "types": check_types, "private": check_private, "ceilings": lambda: ceilings.breaches(ROOT),
-    "headers": check_headers, "merged": lambda: merged_names.check(ROOT), "excuses": lambda: excuses.breaches(ROOT),
+    "headers": check_headers, "excuses": lambda: excuses.breaches(ROOT),
 }
 
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env -S python3 -B
 """Lints changed code, tests included: clang-tidy on the changed lines of C++, and pyflakes on the changed Python files.
+It also looks for clashing names in the merged units of the dev build that have changed.
 
 The working tree is compared with the commit in tests/tidy/linted_commit, so a change is linted on every run until a passing run
 with --record moves that file past it.
@@ -17,6 +18,7 @@ import sys
 import changes
 import clang_tidy
 import lint_record
+import merged_names
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PYFLAKES = "pyflakes3"
@@ -35,14 +37,15 @@ def main() -> int:
         parser.error(f"{' and '.join(missing)} not found: run `deploy/install-packages lint`")
 
     if options.all:
-        return 0 if lint(changes.whole_files(ROOT, "common", "node", "sentinel", "*.py"), options.paths) else 1
+        everything = changes.whole_files(ROOT, "common", "node", "sentinel", "*.py")
+        return 0 if lint(everything, list(everything), options.paths) else 1
     if options.base and not changes.ask(ROOT, "rev-parse", "--verify", f"{options.base}^{{commit}}"):
         parser.error(f"{options.base} is not a commit")
     try:
         base = options.base or lint_record.read(ROOT)
         head = lint_record.committed_head(ROOT) if options.record else None
         print(f"Linting the changes since {base}.")
-        if not lint(changes.changed_lines(ROOT, base), options.paths):
+        if not lint(changes.changed_lines(ROOT, base), changes.touched_files(ROOT, base), options.paths):
             return 1
         if head:
             lint_record.advance(ROOT, head)
@@ -54,8 +57,8 @@ def main() -> int:
     return 0
 
 
-def lint(lines: dict[str, list[int]], prefixes: list[str]) -> bool:
-    """Prints the findings on these lines, and returns whether there are none."""
+def lint(lines: dict[str, list[int]], touched: list[str], prefixes: list[str]) -> bool:
+    """Prints the findings on these lines and in the units of the touched files, and returns whether there are none."""
     names = sorted(name for name in lines if name.startswith(tuple(prefixes) or ""))
     cpp = {name: lines[name] for name in names if name.endswith((".cc", ".h"))}
     python = [name for name in names if is_python(ROOT / name)]
@@ -63,7 +66,10 @@ def lint(lines: dict[str, list[int]], prefixes: list[str]) -> bool:
 
     python_clean = not python or subprocess.run([PYFLAKES, *python], cwd=ROOT, check=False).returncode == 0
     cpp_clean = not cpp or clang_tidy.check(ROOT, cpp, clang_tidy.compiler_flags(ROOT))
-    return python_clean and cpp_clean
+    leaks = list(merged_names.check(ROOT, [name for name in touched if name.startswith(tuple(prefixes) or "")]))
+    for leak in leaks:
+        print(leak)
+    return python_clean and cpp_clean and not leaks
 
 
 def is_python(path: pathlib.Path) -> bool:

@@ -38,11 +38,21 @@ def leaks(unit: pathlib.Path, flags: list[str]) -> list[str]:
     return sorted(found)
 
 
-def check(root: pathlib.Path) -> Iterator[str]:
+def affected(root: pathlib.Path, units: list[pathlib.Path], names: list[str]) -> list[pathlib.Path]:
+    """Returns the units that have a file in or below the directory of one of these files."""
+    directories = {f'"{(root / name).parent}/' for name in names}
+    return [unit for unit in units if any(directory in unit.read_text() for directory in directories)]
+
+
+def check(root: pathlib.Path, changed: list[str]) -> Iterator[str]:
+    """Checks the units that these files can have changed."""
+    names = [name for name in changed if re.fullmatch(r"(common|node|sentinel)/(.*\.(cc|h)|CMakeLists\.txt)", name)]
+    if not names:
+        return
     flags = clang_tidy.compiler_flags(root)
     units = sorted((root / clang_tidy.BUILD).glob("*/CMakeFiles/unit_*.dir/Unity/*.cxx"))
     if not units:
         yield "CMakeLists.txt:1: the dev preset has no merged units"
     with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("JOBS", "2"))) as pool:
-        for found in pool.map(lambda unit: leaks(unit, flags), units):
+        for found in pool.map(lambda unit: leaks(unit, flags), affected(root, units, names)):
             yield from (line.replace(f"{root}/", "") for line in found)

@@ -142,3 +142,16 @@ def test_a_local_name_that_changes_the_meaning_of_a_later_file_is_found(reposito
     for order, lines in (("ab", ["2", "3", "4"]), ("ba", [])):
         repository.write("unit.cc", shared + "".join(f'#include "{name}.cc"\n' for name in order))
         assert [leak.split(":")[1] for leak in merged_names.leaks(repository.root / "unit.cc", ["-std=c++23"])] == lines
+
+
+def test_a_move_or_a_deletion_selects_the_units_of_its_directories(repository: Repository) -> None:
+    directories = ("node/from", "node/to", "node/shortened", "node/total", "sentinel/core")
+    units = [repository.root / f"unit_{number}.cxx" for number in range(len(directories))]
+    for unit, directory in zip(units, directories):
+        repository.write(f"{directory}/a.cc", FUNCTIONS)
+        unit.write_text(f'#include "{repository.root / directory}/a.cc"\n')
+    base = repository.commit()
+    repository.git("mv", "node/from/a.cc", "node/to/b.cc")
+    repository.write("node/shortened/a.cc", FUNCTIONS.partition("\n")[2])
+    assert merged_names.affected(repository.root, units, changes.touched_files(repository.root, base)) == units[:3]
+    assert merged_names.affected(repository.root, units, ["node/CMakeLists.txt"]) == units[:4]
