@@ -233,7 +233,9 @@ DRAIN_IN_PARTS = ("local all = {} for i = 0, redis.call('LLEN', 'k') - 1 do all[
 @pytest.mark.parametrize(("script", "share", "fits"), [
     (None, 0.445, True), (DRAIN, 0.26, True), (DRAIN_IN_PARTS % ("UNLINK", ""), 0.26, True), (DRAIN_IN_PARTS % ("LTRIM", ", 100, -1"), 0.36, False),
 ], ids=["transaction", "script", "script-in-parts", "script-that-frees-little"])
-def test_a_drain_returns_the_data_or_changes_nothing(space: Workspace, containers: Containers, script: str | None, share: float, fits: bool) -> None:
+def test_a_drain_returns_the_data_or_changes_nothing(space: Workspace, containers: Containers, monkeypatch: pytest.MonkeyPatch,
+                                                     script: str | None, share: float, fits: bool) -> None:
+    monkeypatch.delenv("HOLDFAST_IO_THREADS", raising=False)  # The transaction leaves less than 1 MB, which the threads would use.
     elements = texts(int(LIMIT_MB * MB * share) // 1000, 1000)
     with connect(space, containers) as client:
         for at in range(0, len(elements), 100):
