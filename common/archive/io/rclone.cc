@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -17,12 +16,13 @@
 #include "common/fs/file_system.h"
 #include "common/net/owned_descriptor.h"
 #include "common/process/child.h"
+#include "common/process/launch.h"
 
 namespace holdfast::archive {
 
 namespace {
 
-constexpr int kDirectoryNotFound = 3, kCannotExecute = 127;  // exit statuses
+constexpr int kDirectoryNotFound = 3;  // an exit status
 constexpr size_t kLongestMessage = 600;
 
 struct Pipe {
@@ -33,23 +33,6 @@ Result<Pipe> make_pipe() {
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) return fail_errno(errno, "Cannot start rclone");
   return Pipe{net::OwnedDescriptor(ends[0]), net::OwnedDescriptor(ends[1])};
-}
-
-// The child has its own process group, so that Ctrl-C does not look like a failure of the store. It dies with this thread.
-Result<pid_t> start_rclone(std::vector<std::string> words, const std::array<int, 3>& streams) {
-  std::vector<char*> argv;
-  argv.reserve(words.size() + 1);
-  for (std::string& word : words) argv.push_back(word.data());
-  argv.push_back(nullptr);
-  const pid_t child = ::fork();
-  if (child < 0) return fail_errno(errno, "Cannot start rclone");
-  if (child > 0) return child;
-  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-  ::setpgid(0, 0);
-  for (int target = 0; target < 3; ++target) ::dup2(streams[static_cast<size_t>(target)], target);
-  ::closefrom(3);
-  ::execvp(argv[0], argv.data());
-  ::_exit(kCannotExecute);
 }
 
 // Follows rclone's log, and tells whether it is getting anywhere.
@@ -148,7 +131,8 @@ Result<std::string> run_rclone(const StoreSettings& settings, const std::vector<
   }
   auto output = make_pipe(), log = make_pipe();
   if (!output || !log) return std::unexpected(output ? log.error() : output.error());
-  const auto child = start_rclone(std::move(words), {input_file.get(), output->writer.get(), log->writer.get()});
+  const auto child = process::start_child({.arguments = std::move(words), .last_signal = SIGKILL},
+                                          {input_file.get(), output->writer.get(), log->writer.get()});
   if (!child) return std::unexpected(child.error());
   output->writer = {};
   log->writer = {};
@@ -162,7 +146,7 @@ Result<std::string> run_rclone(const StoreSettings& settings, const std::vector<
   const int status = *ended;
   if (!text || status == 0) return text;
   if (!WIFEXITED(status)) return fail("rclone was killed by signal {}", WTERMSIG(status));
-  if (WEXITSTATUS(status) == kCannotExecute) {
+  if (WEXITSTATUS(status) == process::kCannotExecute) {
     return fail("A location with a colon needs rclone, which is not installed or not in the PATH");
   }
   return std::unexpected(Error{"rclone: " + watch.message(), WEXITSTATUS(status) == kDirectoryNotFound ? ENOENT : 0});

@@ -3,13 +3,11 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <pwd.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <csignal>
 
 #include "common/base/text.h"
 #include "common/net/owned_descriptor.h"
@@ -17,15 +15,6 @@
 #include "sentinel/cli/io/host.h"
 
 namespace holdfast::sentinel::cli {
-
-namespace {
-
-bool become(const Account& account) {
-  return ::setgroups(account.groups.size(), account.groups.data()) == 0 && ::setgid(account.group) == 0 &&
-         ::setuid(account.user) == 0;
-}
-
-}  // namespace
 
 std::optional<Account> service_account() {
   const passwd* entry = ::getpwnam(kServiceUser);
@@ -47,43 +36,11 @@ Launch launch_of(const Service& service) {
   return launch;
 }
 
-Result<pid_t> start_child(const Launch& launch, int output) {
-  // Resolver threads may be running, so the child must not allocate memory.
-  std::vector<char*> arguments, variables;
-  for (const std::string& argument : launch.arguments) arguments.push_back(const_cast<char*>(argument.c_str()));
-  arguments.push_back(nullptr);
-  if (launch.environment) {
-    for (const std::string& variable : *launch.environment) variables.push_back(const_cast<char*>(variable.c_str()));
-  }
-  for (char** entry = environ; !launch.environment && *entry != nullptr; ++entry) {
-    if (!launch.own_options || !std::string_view(*entry).starts_with("HOLDFAST_")) variables.push_back(*entry);
-  }
-  variables.push_back(nullptr);
-  const std::string failure = fmt::format("Cannot run {}{}.\n", launch.arguments.front(),
-                                          launch.directory.empty() ? "" : " in " + launch.directory);
-  const pid_t child = ::fork();
-  if (child < 0) return fail_errno(errno, "Cannot start a process");
-  if (child > 0) return child;
-  ::setsid();
-  (void)std::signal(SIGPIPE, SIG_DFL);
-  ::dup2(::open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
-  ::dup2(output, STDOUT_FILENO);
-  ::dup2(output, STDERR_FILENO);
-  ::closefrom(STDERR_FILENO + 1);
-  if ((!launch.account || become(*launch.account)) &&
-      (launch.directory.empty() || ::chdir(launch.directory.c_str()) == 0)) {
-    ::prctl(PR_SET_PDEATHSIG, SIGTERM);
-    ::execvpe(arguments[0], arguments.data(), variables.data());
-  }
-  (void)!::write(STDERR_FILENO, failure.data(), failure.size());
-  ::_exit(127);
-}
-
 Finished run_child(const Launch& launch) {
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) return {false, fail_errno(errno, "Cannot make a pipe").error().text};
   const net::OwnedDescriptor reader(ends[0]);
-  const auto child = start_child(launch, ends[1]);
+  const auto child = process::start_child(launch, {process::kNoStream, ends[1], ends[1]});
   ::close(ends[1]);
   if (!child) return {false, child.error().text};
   Finished finished;

@@ -86,7 +86,7 @@ class DevGroup {
     if (log.get() < 0) return fail_errno(errno, "Cannot open " + process.log_file());
     Launch launch = launch_of(process.service);
     launch.own_options = true;
-    const auto pid = start_child(launch, log.get());
+    const auto pid = process::start_child(launch, {process::kNoStream, log.get(), log.get()});
     if (!pid) return std::unexpected(pid.error());
     process.pid = *pid;
     return {};

@@ -68,7 +68,7 @@ Result<> TemporaryNode::start(int databases) {
   const std::string log = join_path(directory_, kTemporaryLog);
   const net::OwnedDescriptor output(::open(log.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
   if (!output.is_open()) return fail_errno(errno, "Cannot create " + printable(log));
-  const auto child = start_child(launch, output.get());
+  const auto child = process::start_child(launch, {process::kNoStream, output.get(), output.get()});
   if (!child) return std::unexpected(child.error());
   process_ = *child;
   return {};
