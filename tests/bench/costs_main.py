@@ -102,7 +102,7 @@ def main() -> int:
     if chosen.smoke:
         print("This was a smoke run, so the figures mean nothing.")
         return 0
-    excess = f"over {cost_table.LIMIT:.0%} more instructions per request"
+    excess = f"over {cost_table.LIMIT:.0%} more instructions per request, or more than a row's own limit"
     print(f"FAILED: These rows need {excess}: {' '.join(failed)}" if failed else f"No row needs {excess}.")
     return 1 if failed else 0
 
