@@ -195,24 +195,34 @@ def test_an_upgrade_that_would_stop_a_backup_or_a_service_is_refused(old_package
     (new_package,) = make_packages().glob("holdfast_*.deb")
     with Machines("db1", install=installer(old_package)) as (machine,):
         shutil.copy(new_package, machine.root / "root/new.deb")
-        machine.run("systemctl start holdfast-node@6379 holdfast-sentinel@26379; mkdir -p /etc/cron.d; cd /etc/holdfast; "
-                    "touch /etc/more.conf; echo 'include /etc/mor*.conf' >>6379.conf")
+        machine.run("systemctl start holdfast-node@6379 holdfast-sentinel@26379; mkdir -p /etc/cron.d /etc/cron.hourly; cd /etc/holdfast; "
+                    """touch /etc/more.conf '/etc/last one.conf'; echo 'include /etc/mor*.conf' >>6379.conf; """
+                    "echo /srv/copy >/srv/nightly; echo 'cd /srv && holdfast-backup .' >/srv/copy; chmod +x /srv/nightly /srv/copy")
+        disable = "systemctl disable --now holdfast-backup@6379.timer"
         state = "systemctl show -P InvocationID holdfast-node@6379 holdfast-sentinel@26379; dpkg-query -W -f '${Status} ${Version}' holdfast"
         before = machine.run(state)
         for obstacle, named, advice, remedy in [
-            ("systemctl enable holdfast-backup@6379.timer", "holdfast-backup@6379.timer", "holdfast init archive",
-             "systemctl disable holdfast-backup@6379.timer"),
-            ("systemctl start holdfast-backup@6379.timer", "holdfast-backup@6379.timer", "holdfast init archive",
-             "systemctl stop holdfast-backup@6379.timer"),
+            ("systemctl enable holdfast-backup@6379.timer", disable, "holdfast init archive", disable),
+            ("systemctl start holdfast-backup@6379.timer", disable, "holdfast init archive", disable),
+            ("""echo '@hourly root flock /run/lock -c "holdfast-backup /srv"' >/etc/cron.d/db""", "/etc/cron.d/db", "holdfast init archive",
+             "rm /etc/cron.d/db"),
+            ("echo '@hourly root /srv/nightly' >/etc/cron.d/db", "/srv/copy", "holdfast init archive", "rm /etc/cron.d/db"),
+            ("ln -s /srv/copy /etc/cron.hourly/db", "/etc/cron.hourly/db", "holdfast init archive", "rm /etc/cron.hourly/db"),
+            ("cp /srv/copy /usr/local/bin", "/usr/local/bin/copy", "holdfast init archive", "rm /usr/local/bin/copy"),
             ("echo '@hourly root holdfast-backup /srv' >/etc/cron.d/db", "/etc/cron.d/db", "holdfast init archive",
              "sed -i 's/^/# /' /etc/cron.d/db"),
             ("echo 'proxy-trunks 4' >>/etc/holdfast/proxy-6379.conf", "proxy-6379.conf", "Delete the lines",
              "sed -i /^proxy-trunks/d /etc/holdfast/proxy-6379.conf"),
             ("echo 'site-merge-version 1' >/etc/more.conf", "/etc/more.conf:1", "Delete the lines", ": >/etc/more.conf"),
+            ("""echo "include '/etc/last one.conf'" >/etc/more.conf; echo 'site-merge-version 1' >'/etc/last one.conf'""",
+             "/etc/last one.conf:1", "Delete the lines", ": >'/etc/last one.conf'"),
         ]:
             text = machine.run(f"{obstacle}; ! dpkg -i new.deb 2>&1")
             assert named in text and advice in text, text
             assert machine.run(state) == before
             machine.run(f"systemctl start holdfast-backup@6379; {remedy}")
-        machine.run("dpkg -i new.deb; ls /var/backups/holdfast/6379/*.rdb")
+        assert "This upgrade removes holdfast-backup" in machine.run("dpkg -i new.deb 2>&1; ls /var/backups/holdfast/6379/*.rdb")
         assert_running(machine, new_package, "holdfast-node@6379", "holdfast-sentinel@26379")
+
+        text = machine.run("echo no-such-option yes >/etc/more.conf; dpkg -i new.deb 2>&1")
+        assert "holdfast-node@6379.service did not start with this version" in text and "cannot save" not in text, text
