@@ -92,7 +92,7 @@
 
 {{- with .Values.backup }}
 {{- if or .schedule .reader }}
-{{- fail "This chart has no CronJob for backup.schedule, so those backups would stop. Set backup.to for a continuous backup, and remove backup.schedule and backup.reader. The existing files stay on their volume." }}
+{{- fail "This chart has no CronJob for backup.schedule, so those backups would stop. Set backup.to for a continuous backup, and remove backup.schedule and backup.reader, for example with --set backup.schedule=null,backup.reader=null. The existing files stay on their volume." }}
 {{- end }}
 {{- $onVolume := include "holdfast.archive.onVolume" $ }}
 {{- if and .to (not $onVolume) (not (regexMatch "^[^/]*:" .to)) }}

@@ -365,6 +365,7 @@ def test_all_services_lead_to_a_single_pod() -> None:
 def test_the_unused_defaults_of_the_hourly_backup_are_accepted() -> None:
     """`helm upgrade --reuse-values` brings them from 0.6.0."""
     assert render({"backup": {"schedule": "", "timeoutSeconds": 3600, "reader": False}}) == render({})
+    assert render({"backup": dict.fromkeys(("schedule", "timeoutSeconds", "reader"))}) == render({})
 
 
 def test_values_that_an_older_release_does_not_have_may_be_missing() -> None:
