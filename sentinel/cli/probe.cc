@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <map>
+#include <ranges>
 
 #include "common/access/password.h"
 #include "common/base/text.h"
@@ -125,6 +127,27 @@ std::expected<std::vector<Json>, Probe> documents_of(const Probe& sentinel) {
     if (documents.back().is_discarded()) return std::unexpected(Probe{sentinel.server, Fault::none});
   }
   return documents;
+}
+
+std::expected<Json, Probe> merged_history(std::span<const Probe> sentinels) {
+  std::optional<std::map<Json, Json>> by_identity;
+  for (const Probe& sentinel : sentinels) {
+    auto documents = documents_of(sentinel);
+    if (!documents || documents->empty() || !documents->front().contains("failovers")) continue;
+    if (!by_identity) by_identity.emplace();
+    for (Json& failover : documents->front()["failovers"]) {
+      if (!failover.is_object()) continue;
+      Json& known = (*by_identity)[Json::array({failover["master"], failover["epoch"], failover["to"].is_null()})];
+      if (known.is_null() || failover["role"] == "leader") known = std::move(failover);
+    }
+  }
+  if (!by_identity)
+    return std::unexpected(documents_of(sentinels.front()).error_or(Probe{sentinels.front().server, Fault::none}));
+  auto failovers = std::ranges::to<std::vector>(std::views::values(*by_identity));
+  std::ranges::stable_sort(failovers, [](const Json& one, const Json& other) {
+    return one.value("started_unix_ms", Json()) > other.value("started_unix_ms", Json());
+  });
+  return std::expected<Json, Probe>(std::in_place, Json::object({{"failovers", failovers}}));
 }
 
 std::vector<std::vector<std::string>> sentinel_questions(const std::string& group) {

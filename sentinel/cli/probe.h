@@ -52,6 +52,9 @@ std::string status_failure(const Probe& probe);
 
 // Parses the replies to SENTINEL API. Fails if any of them is an error or not JSON, or if the login was refused.
 std::expected<std::vector<Json>, Probe> documents_of(const Probe& sentinel);
+// Combines the sentinels' replies about their failover histories, because each misses what happened while it was down.
+// A failover appears once, as its leader saw it if that has replied. Fails with the first probe if none has a history.
+std::expected<Json, Probe> merged_history(std::span<const Probe> sentinels);
 
 // These read the replies to the commands that the first two functions return.
 std::vector<std::vector<std::string>> sentinel_questions(const std::string& group);

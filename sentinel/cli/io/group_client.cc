@@ -168,6 +168,10 @@ std::expected<std::vector<Json>, Probe> GroupClient::fetch(const Server& sentine
   return documents_of(ask({&sentinel, 1}, commands, nullptr, kFetchPatience).front());
 }
 
+std::expected<Json, Probe> GroupClient::history(const std::string& path) const {
+  return merged_history(ask(target_.sentinels, {{"SENTINEL", "API", path}}, nullptr));
+}
+
 Result<GroupView> GroupClient::view() const {
   const std::vector<Probe> probes = ask(target_.sentinels, {}, [&](const Probe& probe, bool late) {
     const auto view = late || probe.server == target_.sentinels.front() ? view_of(probe) : std::nullopt;

@@ -47,6 +47,8 @@ class GroupClient {
   Probe send(const Server& server, const std::vector<std::string>& command) const;
   // Returns the documents at these paths of a sentinel's API, or else the failed probe.
   std::expected<std::vector<Json>, Probe> fetch(const Server& sentinel, const std::vector<std::string>& paths) const;
+  // Returns the failovers that any of the sentinels knows, from this path of their API.
+  std::expected<Json, Probe> history(const std::string& path) const;
   // Fails with an explanation for each sentinel if none of them answers.
   Result<GroupView> view() const;
   // Returns the one group in the view. Fails if there is none, or more than one.

@@ -55,12 +55,12 @@ Result<StatusAnswer> current_answer(const GroupClient& client, const Request& re
   if (!view) return std::unexpected(view.error());
   StatusAnswer answer = answer_from(*view, request.json);
   if (!request.history) return answer;
-  const auto history = client.fetch(view->source, {history_path(client.target().group)});
+  const auto history = client.history(history_path(client.target().group));
   if (!history) {
     const auto [cause, next_step] = explain(history.error(), client.target().for_sentinels.password_file);
     return fail("{} {}", cause, next_step);
   }
-  answer.text = history_output(history->front(), request.json);
+  answer.text = history_output(*history, request.json);
   return answer;
 }
 

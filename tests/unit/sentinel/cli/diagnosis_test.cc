@@ -136,6 +136,23 @@ TEST(CliProbe, PrefersASentinelThatReachesAMajority) {
   EXPECT_EQ(best_view(probes), &probes[1]);
 }
 
+TEST(CliProbe, CombinesTheHistoriesOfAllSentinels) {
+  const auto failover = [](int epoch, const char* role) {
+    return Json{{"master", "shop"}, {"epoch", epoch}, {"role", role}, {"to", "db2"}, {"started_unix_ms", epoch}};
+  };
+  const auto sentinel_with = [](const std::vector<Json>& failovers) {
+    Probe probe = sentinel_with_view("db1", false);
+    probe.replies[0].text = Json::object({{"failovers", failovers}}).dump();
+    return probe;
+  };
+  const std::vector probes = {Probe{server_of("db4", Role::sentinel), Fault::wrong_password}, sentinel_with({}),
+                              sentinel_with({failover(2, "observer"), failover(1, "leader")}),
+                              sentinel_with({failover(3, "observer"), failover(2, "leader"), failover(1, "observer")})};
+  const Json merged = merged_history(probes).value().at("failovers");
+  EXPECT_EQ(merged, Json::array({failover(3, "observer"), failover(2, "leader"), failover(1, "leader")}));
+  EXPECT_EQ(merged_history(std::span(probes).first(1)).error().fault, Fault::wrong_password);
+}
+
 TEST(CliProbe, PrefersASentinelThatReachesThePrimary) {
   std::vector probes = {sentinel_with_view("db1", false), sentinel_with_view("db2", false)};
   Json view = *view_of(probes[0]);
