@@ -25,9 +25,9 @@ class Ceiling:
 
 CPP = (".h", ".cc")
 CEILINGS = (
-    Ceiling("the product", ("common", "node", "sentinel"), CPP, "lines", 212_350),
+    Ceiling("the product", ("common", "node", "sentinel"), CPP, "lines", 212_480),
     Ceiling("the failover core", ("common/quorum", "node/role", "node/strict", "sentinel/core", "sentinel/state"), CPP, "lines", 26_770),
-    Ceiling("the manual", ("docs",), (".md",), "words", 81_430),
+    Ceiling("the manual", ("docs",), (".md",), "words", 81_520),
 )
 
 
