@@ -37,7 +37,10 @@ void Pruner::track_stall() {
     candidates_.clear();
     scans_keys_ = has_warned_ = false;
     key_cursor_ = cell_cursor_ = 0;
+    most_kept_deletions_ = 0;
   }
+  if (std::exchange(prunable_since_, site_.edits.prunable_since) != site_.edits.prunable_since)
+    kept_deletions_ = unprunable_deletions_ = most_kept_deletions_;
 }
 
 // A successor that had a value without its removal would bring that value back.
@@ -94,7 +97,7 @@ bool Pruner::begin_scan() {
   }
   if (!std::exchange(has_work_, false)) return false;
   scan_began_at_ = now;
-  kept_deletions_ = 0;
+  kept_deletions_ = unprunable_deletions_;
   return scans_keys_ = true;
 }
 
@@ -136,7 +139,11 @@ Pruner::Verdict Pruner::judge(const CellMetadata& metadata) {
 // what the absent site has written meanwhile.
 bool Pruner::keeps_header(const KeyHeader& header) {
   if (!header.string.put) return false;
-  if (!header.expiry_stamp || kept_deletions_++ < site_.options.metadata_limit / kLimitPerKeptDeletion) return true;
+  if (!header.expiry_stamp) return true;
+  if (kept_deletions_ < site_.options.metadata_limit / kLimitPerKeptDeletion) {
+    most_kept_deletions_ = std::max(most_kept_deletions_, ++kept_deletions_);
+    return true;
+  }
   if (!std::exchange(has_warned_, true)) {
     site_.env.log(Notice::Level::warning,
                   "Deletions of new strings have used their share of site-metadata-limit, so some are dropped. If an "

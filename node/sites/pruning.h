@@ -65,9 +65,11 @@ class Pruner {
   bool scans_keys_ = false;
   uint64_t key_cursor_ = 0;
   std::vector<OwnedKey> candidates_;
-  uint64_t cell_cursor_ = 0;   // within the last candidate
-  size_t kept_deletions_ = 0;  // by this scan
-  bool has_warned_ = false;    // in this stall
+  uint64_t cell_cursor_ = 0;  // within the last candidate
+  // A stall has one share for the deletions of new strings. Those that were kept when pruning began afresh stay in it.
+  size_t kept_deletions_ = 0, unprunable_deletions_ = 0, most_kept_deletions_ = 0;
+  HybridTime prunable_since_ = 0;  // at the previous poll
+  bool has_warned_ = false;        // in this stall
 };
 
 }  // namespace holdfast::node::sites

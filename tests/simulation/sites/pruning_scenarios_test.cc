@@ -144,6 +144,28 @@ TEST(SitesScenario, DeletionsOfNewStringsBeyondTheirShareAreDroppedWithOneWarnin
   });
 }
 
+TEST(SitesScenario, DeletionsOfNewStringsGetNoNewShareWhenSurvivorsReconnect) {
+  play_linked({.sites = 3, .faults = Faults::network}, [](Scenario& s) {
+    s.configure([](SiteOptions& options) { options.metadata_limit = 32'000; });
+    lose_site(s, c);
+    std::vector<size_t> bytes;
+    for (int connection = 0; connection < 4; ++connection) {
+      for (int key = 0; key < 40; ++key) {
+        const std::string lock = fmt::format("lock{}-{}", connection, key);
+        s.set(a, "taken", {0, lock});
+        Command(s.at(a), {0, lock}).remove();
+      }
+      s.pass(kUntilPruned);
+      bytes.push_back(s.at(a).data.store.metadata_bytes());
+      s.partition(a, b);
+      s.pass(Seconds(13));
+      s.paths[a][b] = s.paths[b][a] = Path::fast;
+      s.pass(Seconds(13));
+    }
+    s.expect(bytes.back() < bytes.front() + 100);
+  });
+}
+
 TEST(SitesScenario, NoRemovalFromAnEvictedKeyIsPruned) {
   play_linked({.faults = Faults::network}, [](Scenario& s) {
     s.configure([](SiteOptions& options) { options.metadata_limit = 16'000; });
