@@ -197,7 +197,7 @@ def test_an_upgrade_that_would_stop_a_backup_or_a_service_is_refused(old_package
         shutil.copy(new_package, machine.root / "root/new.deb")
         machine.run("systemctl start holdfast-node@6379 holdfast-sentinel@26379; mkdir -p /etc/cron.d /etc/cron.hourly; cd /etc/holdfast; "
                     """touch /etc/more.conf '/etc/last one.conf'; echo 'include /etc/mor*.conf' >>6379.conf; """
-                    "echo /srv/copy >/srv/nightly; echo 'cd /srv && holdfast-backup .' >/srv/copy; chmod +x /srv/nightly /srv/copy")
+                    "echo '/srv/copy s3:holdfast-backup' >/srv/nightly.sh; echo 'cd /srv && holdfast-backup .' >/srv/copy; chmod +x /srv/copy")
         disable = "systemctl disable --now holdfast-backup@6379.timer"
         state = "systemctl show -P InvocationID holdfast-node@6379 holdfast-sentinel@26379; dpkg-query -W -f '${Status} ${Version}' holdfast"
         before = machine.run(state)
@@ -206,7 +206,7 @@ def test_an_upgrade_that_would_stop_a_backup_or_a_service_is_refused(old_package
             ("systemctl start holdfast-backup@6379.timer", disable, "holdfast init archive", disable),
             ("""echo '@hourly root flock /run/lock -c "holdfast-backup /srv"' >/etc/cron.d/db""", "/etc/cron.d/db", "holdfast init archive",
              "rm /etc/cron.d/db"),
-            ("echo '@hourly root /srv/nightly' >/etc/cron.d/db", "/srv/copy", "holdfast init archive", "rm /etc/cron.d/db"),
+            ("echo '@hourly root sh /srv/nightly.sh' >/etc/cron.d/db", "/srv/copy", "holdfast init archive", "rm /etc/cron.d/db"),
             ("ln -s /srv/copy /etc/cron.hourly/db", "/etc/cron.hourly/db", "holdfast init archive", "rm /etc/cron.hourly/db"),
             ("cp /srv/copy /usr/local/bin", "/usr/local/bin/copy", "holdfast init archive", "rm /usr/local/bin/copy"),
             ("echo '@hourly root holdfast-backup /srv' >/etc/cron.d/db", "/etc/cron.d/db", "holdfast init archive",
@@ -218,7 +218,7 @@ def test_an_upgrade_that_would_stop_a_backup_or_a_service_is_refused(old_package
              "/etc/last one.conf:1", "Delete the lines", ": >'/etc/last one.conf'"),
         ]:
             text = machine.run(f"{obstacle}; ! dpkg -i new.deb 2>&1")
-            assert named in text and advice in text, text
+            assert named in text and advice in text and "nightly.sh" not in text, text
             assert machine.run(state) == before
             machine.run(f"systemctl start holdfast-backup@6379; {remedy}")
         assert "This upgrade removes holdfast-backup" in machine.run("dpkg -i new.deb 2>&1; ls /var/backups/holdfast/6379/*.rdb")
