@@ -223,7 +223,7 @@ MUTATIONS = [
     Mutation("unconfirmed-removal-is-pruned", SITE_SCENARIOS, PRUNING, "std::min(durable_, peers_.confirmed)", "durable_"),
     Mutation("confirmation-is-not-durable", SITE_SCENARIOS, SITE_EXCHANGE, " && unconfirmed_->saves <= site_.durable_saves", ""),
     Mutation("other-circle-is-ignored", SITE_SCENARIOS, SITE_EXCHANGE, "site_.prune_afresh();", ""),
-    Mutation("invalidations-are-pruned", SITE_SCENARIOS, PRUNING, "!header.expiry_stamp || ", ""),
+    Mutation("invalidations-are-pruned", SITE_SCENARIOS, PRUNING, "if (!header.expiry_stamp) return true;", ""),
     Mutation("pruned-put-returns", SITE_SCENARIOS, CELL_MERGE, "input_.state.has_received(put.stamp.writer, put.stamp.time)", "false"),
     Mutation("pruned-increment-returns", SITE_SCENARIOS, CELL_MERGE, "input_.state.has_received(tally.writer, tally.made.count)", "false"),
     # A flush is whole, and needs no metadata for settled keys.
