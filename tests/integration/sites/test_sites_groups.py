@@ -167,6 +167,7 @@ def test_a_repeated_increment_counts_once_when_the_replaced_primary_is_forced_ba
 
 
 @pytest.mark.long
+@pytest.mark.timing
 def test_a_slow_merge_causes_no_failover(space: Workspace) -> None:
     with Sites(space, "maxmemory 0\n", paris="recommended", virginia="node") as sites:
         paris, virginia = sites.start()

@@ -69,6 +69,7 @@ def test_explains_wrong_arguments(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.ci
+@pytest.mark.timing
 def test_counts_the_primary_and_the_proxy() -> None:
     if harness.sanitized():
         pytest.skip("Valgrind cannot run a program that has a sanitizer")
