@@ -216,6 +216,14 @@ bool GroupWorld::needs_operator() {
     storm_.has_lost_voter |=
         std::ranges::any_of(newest->in_force.voters, is_lost) || std::ranges::any_of(newest->published.voters, is_lost);
     storm_.has_lost_keepers |= std::ranges::any_of(newest->published.keepers, is_unsaved);
+  } else {
+    // After a power failure under everysec, only the sentinels remember a record.
+    storm_.has_lost_keepers |= std::ranges::any_of(main_.sentinels, [&](size_t host) {
+      const auto& record = hosts_[host].record;
+      if (!record) return false;
+      const auto unsaved = static_cast<size_t>(std::ranges::count_if(record->keepers, is_unsaved));
+      return record->keepers.size() - unsaved < majority_of(record->keepers.size());
+    });
   }
   // No node stands in for a voter that was wiped, or that has crashed without appendfsync everysec.
   const auto is_destroyed = [&](const RunId& id) {
