@@ -216,7 +216,7 @@ bool GroupWorld::needs_operator() {
     storm_.has_lost_voter |=
         std::ranges::any_of(newest->in_force.voters, is_lost) || std::ranges::any_of(newest->published.voters, is_lost);
     storm_.has_lost_keepers |= std::ranges::any_of(newest->published.keepers, is_unsaved);
-  } else {
+  } else if (shape_.persistence == Persistence::aof) {
     // After a power failure under everysec, only the sentinels remember a record.
     storm_.has_lost_keepers |= std::ranges::any_of(main_.sentinels, [&](size_t host) {
       const auto& record = hosts_[host].record;
